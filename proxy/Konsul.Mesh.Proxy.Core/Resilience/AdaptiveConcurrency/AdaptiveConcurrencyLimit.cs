@@ -9,7 +9,7 @@ internal sealed class AdaptiveConcurrencyLimit(long frequency)
 
     private readonly double _frequency = frequency;
     private readonly Lock _lock = new();
-    private readonly LimitEstimator _estimator = new(detectionSeconds: 1);
+    private readonly LimitEstimator _estimator = new(seesAllCalls: false);
 
     /// <summary>When each call in flight was admitted under the current limit, oldest first.</summary>
     private readonly LinkedList<double> _slots = [];

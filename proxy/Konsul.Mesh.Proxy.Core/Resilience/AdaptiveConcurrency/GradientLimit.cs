@@ -25,6 +25,7 @@ internal sealed class GradientLimit
     private const double DrainFactor = 3;
 
     private readonly LatencyBaseline _baseline;
+    private readonly KneeFinder? _knee;
     private double _limit;
     private double _lastHeldBack;
     private double _lastUpdate;
@@ -32,9 +33,11 @@ internal sealed class GradientLimit
     private SlowSpell? _slowSpell;
 
     /// <param name="window">The one that showed the overload.</param>
-    public GradientLimit(LatencyBaseline baseline, in WindowSummary window)
+    /// <param name="knee">Null if the calls are only a part of the app's, so that their throughput says nothing about it.</param>
+    public GradientLimit(LatencyBaseline baseline, in WindowSummary window, KneeFinder? knee)
     {
         _baseline = baseline;
+        _knee = knee;
         _limit = Math.Max(MinLimit, window.Throughput * baseline.Target);
         _lastHeldBack = window.End;
         _lastUpdate = window.End;
@@ -66,6 +69,11 @@ internal sealed class GradientLimit
         var gradient = Math.Clamp(Math.Sqrt(target / latency), MinGradient, MaxGradient);
         var sustainable = window.Throughput * target;
         var next = isTimingOut ? _limit * MinGradient : Math.Max(_limit * gradient, sustainable);
+        if (hasHeldBack && _knee is not null)
+        {
+            next = Math.Min(next, Math.Max(sustainable, _knee.Update(_limit, window)));
+        }
+
         var mayGrow = hasHeldBack && !isSlow;
         _slowSpell = isSlow ? _slowSpell ?? new SlowSpell(window.End, _limit) : null;
         _limit = Math.Max(MinLimit, mayGrow ? next : Math.Min(next, _limit));

@@ -44,6 +44,9 @@ internal sealed class LatencyBaseline
         return window.TimeoutFraction >= ManyTimeouts && (window.Latency is null || areAnswersLate);
     }
 
+    /// <summary>Whether many calls time out, and even the quick answers have waited.</summary>
+    public bool IsSlowAndLosingCalls(in WindowSummary window) => window.TimeoutFraction >= ManyTimeouts && window.Latency > Target;
+
     /// <summary>Learns from a window in which no limit was in force. A much higher latency may be a queue's, and is ignored.</summary>
     public void Follow(double latency)
     {

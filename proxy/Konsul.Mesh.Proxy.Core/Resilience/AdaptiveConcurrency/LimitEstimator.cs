@@ -9,13 +9,14 @@ namespace Konsul.Mesh.Proxy.Core.Resilience.AdaptiveConcurrency;
 internal sealed class LimitEstimator
 {
     /// <summary>The least size of a window without a limit. A false alarm can lose calls, so it is large.</summary>
+    private const double DetectionSeconds = 1;
     private const int DetectionSamples = 20;
 
     /// <summary>The least size of a window under a limit, which may admit few calls and must react soon.</summary>
     private const double ControlSeconds = 0.5;
     private const int ControlSamples = 3;
 
-    private readonly double _detectionSeconds;
+    private readonly bool _seesAllCalls;
     private readonly SampleWindow _window = new();
     private readonly LatencyBaseline _baseline = new();
     private OverloadDetector _detector;
@@ -23,11 +24,14 @@ internal sealed class LimitEstimator
     /// <summary>Null unless the service is overloaded.</summary>
     private GradientLimit? _limit;
 
-    /// <param name="detectionSeconds">The least length of a window without a limit.</param>
-    public LimitEstimator(double detectionSeconds)
+    /// <param name="seesAllCalls">
+    /// Whether it runs at an instance, and not at one of its callers. It then reacts sooner, because a call that it holds back only waits,
+    /// and it can use the app's throughput too.
+    /// </param>
+    public LimitEstimator(bool seesAllCalls)
     {
-        _detectionSeconds = detectionSeconds;
-        _detector = new OverloadDetector(_baseline);
+        _seesAllCalls = seesAllCalls;
+        _detector = new OverloadDetector(_baseline, isEager: seesAllCalls);
     }
 
     /// <inheritdoc cref="LatencyBaseline.Target"/>
@@ -50,7 +54,7 @@ internal sealed class LimitEstimator
         if (_limit is not null)
         {
             _limit = null;
-            _detector = new OverloadDetector(_baseline);
+            _detector = new OverloadDetector(_baseline, isEager: _seesAllCalls);
         }
     }
 
@@ -83,7 +87,7 @@ internal sealed class LimitEstimator
         var length = _window.Length(now);
         if (_limit is null)
         {
-            return length >= _detectionSeconds && _window.Samples >= DetectionSamples;
+            return length >= (_seesAllCalls ? ControlSeconds : DetectionSeconds) && _window.Samples >= DetectionSamples;
         }
 
         // A change of the limit takes about one latency to show.
@@ -98,7 +102,7 @@ internal sealed class LimitEstimator
         }
         else if (_detector.IsOverloaded(window))
         {
-            _limit = new GradientLimit(_baseline, window);
+            _limit = new GradientLimit(_baseline, window, _seesAllCalls ? new KneeFinder() : null);
         }
     }
 }

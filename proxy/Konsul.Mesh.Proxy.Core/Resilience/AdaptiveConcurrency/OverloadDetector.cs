@@ -6,7 +6,10 @@ namespace Konsul.Mesh.Proxy.Core.Resilience.AdaptiveConcurrency;
 /// faster than the service answers them. Either a <see cref="LatencyRise"/> shows a growing queue, or that queue has reached the clients'
 /// timeout, so that calls time out in several windows in a row. A latency that stays above the target without rising becomes the baseline.
 /// </remarks>
-internal sealed class OverloadDetector(LatencyBaseline baseline)
+/// <param name="isEager">
+/// Whether many timeouts count as soon as the quick calls exceed the target. That finds the queue of an app which serves some calls first.
+/// </param>
+internal sealed class OverloadDetector(LatencyBaseline baseline, bool isEager)
 {
     private const int LeastTimingOutWindows = 3;
 
@@ -16,7 +19,8 @@ internal sealed class OverloadDetector(LatencyBaseline baseline)
 
     public bool IsOverloaded(in WindowSummary window)
     {
-        _timingOutWindows = baseline.IsTimingOut(window) ? _timingOutWindows + 1 : 0;
+        var isTimingOut = baseline.IsTimingOut(window) || (isEager && baseline.IsSlowAndLosingCalls(window));
+        _timingOutWindows = isTimingOut ? _timingOutWindows + 1 : 0;
         if (_timingOutWindows > 0 || window.Latency is not { } latency)
         {
             return _timingOutWindows >= LeastTimingOutWindows;

@@ -10,10 +10,7 @@ namespace Konsul.Mesh.Proxy.Core.Resilience.Queueing;
 /// </remarks>
 internal sealed class AutomaticLimit
 {
-    /// <summary>Shorter than a caller's, because an instance sees all calls, and its app must work off what passes meanwhile.</summary>
-    private const double DetectionSeconds = 0.5;
-
-    private readonly LimitEstimator _estimator = new(DetectionSeconds);
+    private readonly LimitEstimator _estimator = new(seesAllCalls: true);
 
     /// <summary>When the current limit first admitted a call; null until then.</summary>
     private double? _trialStart;

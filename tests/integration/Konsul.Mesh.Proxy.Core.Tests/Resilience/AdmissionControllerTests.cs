@@ -60,6 +60,31 @@ public sealed class AdmissionControllerTests
     }
 
     [Fact]
+    public void Auto_WhenQuickCallsHideTheAppsQueue_StaysNearItsCapacity()
+    {
+        var simulation = new QueueSimulation(Auto) { Workers = Workers };
+        simulation.At(20, () => simulation.NewestFirst = 0.6);
+        simulation.Send(Web, 10, 0, 300);
+        simulation.Send(Batch, 70, 10, 300);
+        simulation.RunUntil(310);
+
+        Assert.InRange(simulation.SuccessOf(Web, from: 20), 0.97, 1);
+        Assert.InRange(simulation.Goodput(20, 300) / Capacity, 0.93, 1.02);
+    }
+
+    [Fact]
+    public void Auto_InAFloodOfFastAndSlowRoutes_KeepsTheAppBusy()
+    {
+        var mixed = Batch with { App = SimulatedApp.Taking(0.01).WithRoute(SimulatedApp.Taking(0.96), 0.2), Timeout = 5 };
+        var simulation = new QueueSimulation(Auto) { Workers = 40 };
+        simulation.Send(mixed, 100, 0, 150);
+        simulation.Send(mixed, 300, 20, 150);
+        simulation.RunUntil(150);
+
+        Assert.InRange(simulation.Goodput(40, 150) / 200, 0.8, 1.05);
+    }
+
+    [Fact]
     public void Flood_WhoseClientsLeaveBeforeTheAppIsDone_DoesNotPileUpInTheApp()
     {
         var simulation = new QueueSimulation(Workers) { Workers = Workers };

@@ -16,7 +16,7 @@ internal sealed class QueueSimulation
     private readonly Random _random;
     private readonly AdmissionController _controller = new();
     private readonly PriorityQueue<Action, (double Time, int Order)> _events = new();
-    private readonly Queue<Call> _backlog = new();
+    private readonly List<Call> _backlog = [];
     private readonly List<Call> _calls = [];
     private int _scheduled;
     private int _busy;
@@ -30,6 +30,9 @@ internal sealed class QueueSimulation
 
     /// <summary>Further calls wait inside the app, first in, first out.</summary>
     public int Workers { get; set; } = int.MaxValue;
+
+    /// <summary>How often a worker takes the newest call instead, as the threads of a pool do.</summary>
+    public double NewestFirst { get; set; }
 
     public double Now { get; private set; }
 
@@ -128,14 +131,17 @@ internal sealed class QueueSimulation
             return;
         }
 
-        _backlog.Enqueue(call);
+        _backlog.Add(call);
         Peak = Math.Max(Peak, _busy + _backlog.Count);
     }
 
     private void StartWork()
     {
-        while (_busy < Workers && _backlog.TryDequeue(out var call))
+        while (_busy < Workers && _backlog.Count > 0)
         {
+            var index = _random.NextDouble() < NewestFirst ? _backlog.Count - 1 : 0;
+            var call = _backlog[index];
+            _backlog.RemoveAt(index);
             _busy++;
             At(Now + call.Source.App.Work(_random), () =>
             {
