@@ -17,4 +17,7 @@ ip address add 192.0.2.1/32 dev lo
 ip route add local "$PEER_ADDRESS" dev lo src 192.0.2.1 mtu 1500 table local
 ip route replace local 192.0.2.1 dev lo mtu 1500 table local
 
+# The sockets of 3,000 clients and of their app would reach the default bound, at which the kernel shrinks every buffer. In pages.
+echo 262144 393216 524288 >/host/proc/sys/net/ipv4/tcp_mem
+
 chroot /host /bin/bash -s </job

@@ -3,7 +3,7 @@ namespace Konsul.Mesh.Proxy.Core.Resilience.AdaptiveConcurrency;
 /// <summary>Keeps a limit near the concurrency beyond which an app's throughput stops growing. Not thread-safe.</summary>
 /// <remarks>
 /// Many apps let new calls overtake waiting ones, so their quick calls stay quick however long the queue is. Throughput shows that queue.
-/// Kleinrock's power, which is throughput² / concurrency, grows while more calls in flight bring more throughput, and falls afterwards. The
+/// Kleinrock's power, which is throughput² / concurrency, grows while more calls bring more throughput, and falls afterwards. The
 /// limit may be one step above the concurrency with the highest power. Now and then it is halved and that point is sought again, because
 /// the app changes, and a lucky window would otherwise stand for good.
 /// </remarks>
