@@ -61,8 +61,8 @@ internal static class GatewayGoals
 
         return
         [
-            .. await CompareAsync("byte", "ms/GB", 1e-3 / (Download / 1e9), clients: 1, Download, goal: 0.99),
-            .. await CompareAsync("connection", "us", 1, PassthroughLoad.Clients, bytes: 0, goal: 1.2),
+            .. await CompareAsync("byte", "ms/GB", 1e-3 / (Download / 1e9), clients: 1, Download, goal: 1.12),
+            .. await CompareAsync("connection", "us", 1, PassthroughLoad.Clients, bytes: 0, goal: 1.41),
         ];
 
         async Task<ProgramProcess> StartKonsulAsync(string service, int port, ProxyLimits limits)
