@@ -24,7 +24,6 @@ public sealed class BufferBudget
     private volatile MemoryReading _reading = MemoryReading.Unlimited;
     private volatile Pressure _pressure;
     private int _sockets;
-    private int _transferringSockets;
 
     public BufferBudget() => Pool = new BlockPool(this);
 
@@ -76,13 +75,6 @@ public sealed class BufferBudget
         _reading = reading;
         _pressure = reading.Pressure;
     }
-
-    /// <summary>
-    /// Counts the open sockets that have begun a transfer. Their buffers fill only later, so in a burst the gauge would show a crowd of
-    /// them too late.
-    /// </summary>
-    /// <returns>Whether they are a crowd.</returns>
-    internal bool AddTransferringSockets(int count) => Interlocked.Add(ref _transferringSockets, count) > MemoryLimit / MemoryPerSocket;
 
     internal void AddSockets(int count)
     {

@@ -41,9 +41,6 @@ internal sealed class SocketBuffers : BufferHolder
     private int _transferred;
     private volatile bool _isClosed;
 
-    /// <summary>1 while it counts among the transferring sockets, and -1 once it is closed.</summary>
-    private int _transferState;
-
     public SocketBuffers(SocketStream socket, BufferBudget budget)
     {
         (_socket, _budget) = (socket, budget);
@@ -94,10 +91,6 @@ internal sealed class SocketBuffers : BufferHolder
     {
         _isClosed = true;
         _budget.AddSockets(-1);
-        if (Interlocked.Exchange(ref _transferState, -1) == 1)
-        {
-            _budget.AddTransferringSockets(-1);
-        }
     }
 
     internal override int Measure() => _isClosed ? 0 : KernelMemory.Of(_socket).Total;
@@ -122,12 +115,7 @@ internal sealed class SocketBuffers : BufferHolder
 
     private void SizeForTransfer()
     {
-        if (Interlocked.CompareExchange(ref _transferState, 1, 0) != 0)
-        {
-            return;
-        }
-
-        var isSmall = _budget.AddTransferringSockets(1) || _budget.SavesMemory;
+        var isSmall = _budget.SavesMemory;
         _socket.TrySetOption(SolTcp, TcpNotSentLowWater, isSmall ? BufferBudget.SmallChunk : MaxUnsent);
         var isLocal = _socket is not { RemoteEndPoint: IPEndPoint peer, LocalEndPoint: IPEndPoint own }
             || IPAddress.IsLoopback(own.Address) || own.Address.Equals(peer.Address);
