@@ -71,11 +71,16 @@ internal sealed class AdmissionController
 
     public void Enqueue(AppCall call, double now)
     {
-        _flood = Waiting == 0 ? new FloodDetector(now) : _flood;
+        if (Waiting == 0)
+        {
+            _flood = new FloodDetector(now);
+        }
+
         _flood.CountArrival();
 
         var caller = _queue.Member(call.Caller);
-        caller.Rank = _priority.IndexOf(call.Caller) is >= 0 and var rank ? rank : _priority.Length;
+        var position = _priority.IndexOf(call.Caller);
+        caller.Rank = position >= 0 ? position : _priority.Length;
         call.Since = now;
         caller.Member(call.Client).Add(call);
         Dispatch(now);

@@ -34,7 +34,9 @@ internal sealed class ConcurrencyLimiter : IDisposable
     /// <param name="inbound">Null for a gateway, which has no app.</param>
     public void Publish(InboundListener? inbound)
     {
-        int?[] limits = [inbound is null ? null : _ownLimit, inbound?.ConcurrencyLimit is > 0 and var configured ? configured : null];
+        var sidecarLimit = inbound is null ? null : _ownLimit;
+        int? serviceLimit = inbound is { ConcurrencyLimit: > 0 } ? inbound.ConcurrencyLimit : null;
+        int?[] limits = [sidecarLimit, serviceLimit];
         var fixedLimit = limits.Min();
         var isAutomatic = inbound is { FindsConcurrencyLimit: true };
         lock (_lock)
