@@ -36,6 +36,8 @@ namespace Konsul.Mesh.Contracts;
 [JsonSerializable(typeof(MeshCheckReport))]
 [JsonSerializable(typeof(CallExplanation))]
 [JsonSerializable(typeof(IReadOnlyList<ProxyConnection>))]
+[JsonSerializable(typeof(IReadOnlyList<ProxyRateLimits>))]
+[JsonSerializable(typeof(IReadOnlyList<ScrapeTarget>))]
 [JsonSerializable(typeof(ServiceTrafficReport))]
 [JsonSerializable(typeof(EdgeTrafficReport))]
 [JsonSerializable(typeof(TrafficSeries))]

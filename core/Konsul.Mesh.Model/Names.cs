@@ -11,6 +11,9 @@ public static class Names
     /// <summary>In the metadata of a server's <see cref="ServerService"/> instance: the port of its --wan-addr.</summary>
     public const string WanPortKey = "wan_port";
 
+    /// <summary>The host of that port, if it is not the server's node.</summary>
+    public const string WanHostKey = "wan_host";
+
     public const int MaxNameLength = 128;
     public const int MaxIdLength = 255;
 

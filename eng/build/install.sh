@@ -33,9 +33,10 @@ install -m 755 dist/bin/{konsul-server,konsul-proxy,konsulctl} "$bin/"
 install -m 644 deploy/systemd/*.yaml "$examples/"
 for unit in deploy/systemd/*.service; do
   BIN=${prefix//%/%%}/bin awk '
-    sub(/^ExecStart=\/usr\/local\/bin/, "") {
-      path = ENVIRON["BIN"] $1
-      $1 = "ExecStart=" (path ~ / / ? "\"" path "\"" : path)
+    match($1, /^Exec[A-Za-z]+=[-+]*\/usr\/local\/bin/) {
+      key = substr($1, 1, index($1, "="))
+      path = substr($1, length(key) + 1, index($1, "/") - length(key) - 1) ENVIRON["BIN"] substr($1, RLENGTH + 1)
+      $1 = key (path ~ / / ? "\"" path "\"" : path)
     } 1' "$unit" >"$units/${unit##*/}"
 done
 echo "Installed $(dist/bin/konsul-server --version), konsul-proxy and konsulctl in $bin"

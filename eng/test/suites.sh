@@ -89,8 +89,8 @@ suite deployments 'multi-host deployments, the production page, node agents and 
   namespaces='Deployments Agents Secrets' classes=parallel -- \
   "${harness[@]}" "$e2e"/{Agents,Deployments,Secrets} "${server[@]}" project:Proxy.NodeAgent \
   "$sidecar"/{Joining,Options,Registration,Restart,Secrets} "$features"/{Audit,Database,Login,NodeAgents,Secrets,Vault} \
-  README.md docs/guides/{cluster,nomad,production}.md samples/Konsul.Samples.Api eng/suites/production \
-  cli/Konsul.Mesh.Cli/Commands/Init
+  README.md docs/guides/{cluster,nomad,production,vms}.md samples/Konsul.Samples.Api eng/suites/production \
+  cli/Konsul.Mesh.Cli/Commands/Init deploy/systemd "$sidecar/AppUsers" "$features/Proxies"
 suite defaults 'each program and shipped deployment with its defaults, tried by another host, another user and the weakest token (root)' \
   namespaces=Defaults classes=parallel -- \
   "${harness[@]}" "$e2e"/{Defaults,Deployments} "${server[@]}" "${engine[@]}" project:Proxy.NodeAgent "$features"/{Acl,Security} \

@@ -31,7 +31,8 @@ if [ $# -eq 0 ]; then
   conda_tool traefik traefik traefik=3 || echo "Tests that need Traefik will be skipped."
   package+=(
     [h2load]=nghttp2-client [wrk]=wrk [dig]=bind9-dnsutils [delv]=bind9-dnsutils [haproxy]=haproxy [unbound]=unbound [patroni]=patroni
-    [slowhttptest]=slowhttptest [systemd-analyze]=systemd [chromium]=chromium [mosquitto]=mosquitto [mosquitto_pub]=mosquitto-clients
+    [slowhttptest]=slowhttptest [systemd-analyze]=systemd [dbus-daemon]=dbus
+    [chromium]=chromium [mosquitto]=mosquitto [mosquitto_pub]=mosquitto-clients
     [mkfs.ext4]=e2fsprogs [pebble]=pebble [certbot]=certbot [lego]=lego
   )
   compgen -G '/usr/lib/*/faketime/libfaketimeMT.so.1' >/dev/null || missing+=(libfaketime)

@@ -1,6 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
+using System.Text;
 using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Telemetry.Conditions;
@@ -155,13 +156,7 @@ internal sealed class ServerTrust
         try
         {
             Directory.CreateDirectory(Path.GetDirectoryName(path)!);
-            File.WriteAllText(path + ".new", RootsFile.ToPem(bundle));
-            if (!OperatingSystem.IsWindows())
-            {
-                File.SetUnixFileMode(path + ".new", UnixFileMode.UserRead | UnixFileMode.UserWrite);
-            }
-
-            File.Move(path + ".new", path, overwrite: true);
+            PrivateFiles.Replace(path, file => file.Write(Encoding.ASCII.GetBytes(RootsFile.ToPem(bundle))));
             _isUnsaved = false;
             _caching.Clear();
         }

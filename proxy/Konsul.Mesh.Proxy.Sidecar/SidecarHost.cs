@@ -1,3 +1,4 @@
+using System.Net;
 using System.Runtime.Versioning;
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Lifecycle;
@@ -51,7 +52,7 @@ internal sealed class SidecarHost : IAsyncDisposable
             Conditions = context.Logging.Conditions,
         });
         _workload = new WorkloadState(_member.Identity);
-        _hotRestart = new HotRestart(options.HotRestart, options.HealthAddress is not null, context.Time, _log);
+        _hotRestart = new HotRestart(options.HotRestart, options.Health is not null, options.AppUser is not null, context.Time, _log);
         _claim = new InstanceClaim(options);
         _reload = new OptionReload(context.Values, _member.Servers.Pool, _member.Servers.Trust, _member.State, _log);
         _endpoints = new LocalEndpoints(context, options, _member.Servers.Pool, _member.State, _log);
@@ -145,6 +146,7 @@ internal sealed class SidecarHost : IAsyncDisposable
     {
         HasPredecessor = _hotRestart.HasParent,
         AdminAddress = _options.AdminAddress with { Port = _hotRestart.AdminPort.Port },
+        MetricsAddress = (_hotRestart.HealthPort.Socket ?? _hotRestart.AdminPort.Socket)?.LocalEndPoint as IPEndPoint,
         OwnsInstance = () => _hotRestart.OwnsInstance,
         IsReplaced = () => _hotRestart.IsReplaced,
         FindSettingErrors = () => [.. _reload.Errors, .. FindSecretErrors()],

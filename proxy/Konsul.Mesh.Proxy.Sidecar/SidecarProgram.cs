@@ -1,6 +1,9 @@
 using Konsul.Mesh.Hosting;
 using Konsul.Mesh.Hosting.Options;
+using Konsul.Mesh.Net;
+using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Core.Configuration;
+using Konsul.Mesh.Proxy.Sidecar.AppUsers;
 using Konsul.Mesh.Proxy.Sidecar.Health;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Registration;
@@ -15,11 +18,24 @@ internal static class SidecarProgram
         ProgramRunner.RunAsync(
             ProxySchema.Create(),
             environment,
-            values => values.Verb == WaitOptions.Verb ? null : SidecarOptions.From(values),
-            (context, options) => options is null
-                ? WaitCommand.RunAsync(WaitOptions.From(context.Values), context.Time)
-                : ServeAsync(context, options, complete(options.Limits)),
+            values => values.Verb == WaitOptions.Verb || PreparesHost(values) ? null : SidecarOptions.From(values),
+            (context, options) => options is null ? RunCommandAsync(context) : ServeAsync(context, options, complete(options.Limits)),
             instanceId: options => options is null ? null : InstanceIdOf(options));
+
+    private static bool PreparesHost(OptionValues values) =>
+        values.Verb is "sidecar" or "gateway" && values.Flag(ProxySchema.PrepareHostOption);
+
+    private static Task<int> RunCommandAsync(ProgramContext context)
+    {
+        if (!PreparesHost(context.Values))
+        {
+            return WaitCommand.RunAsync(WaitOptions.From(context.Values), context.Time);
+        }
+
+        return Platform.IsLinux
+            ? HostPreparation.RunAsync(context.Values, context.Logging.Factory.CreateLogger(LogCategories.Sidecar))
+            : throw context.Values.Invalid(ProxySchema.PrepareHostOption, $"is not supported on {Platform.Name}");
+    }
 
     /// <summary>
     /// The proxy's ID, as far as the options tell it: the host name stands in for an address that is detected later. The replicas of a
@@ -45,6 +61,13 @@ internal static class SidecarProgram
         if (limits.AppSource is { } source)
         {
             AppSourceOption.RequireBindable(source);
+        }
+
+        if (options.AppUser is { } user && Platform.IsLinux)
+        {
+            var log = context.Logging.Factory.CreateLogger(LogCategories.Sidecar);
+            var service = options.SidecarFor ?? options.Service!.Name;
+            limits = limits with { LocalClients = new AppUserGuard(user, service, context.Mesh.Authorization, context.Time, log) };
         }
 
         await using var sidecar = new SidecarHost(context, options with { InstanceId = context.Logging.InstanceId!, Limits = limits });

@@ -22,6 +22,7 @@ internal static class SettingNames
         "config" or "redis-from-env" => "the app's own configuration sources take its place",
         "log-level" or "log-format" => "the mesh logs through the app's ILogger, under the category Konsul",
         "service-port" or "app-probe-host" or "app-source-addr" => "calls reach the app in memory",
+        "app-user" or "prepare-host" => "the app's calls enter the mesh in memory",
         "check-http" => "the app's own health checks are used",
         "agent-addr" or "lend-token" => "the library has no agent API",
         "hot-restart" or "ports-file" or "max-memory-mib" or "pin-event-loops" => "it concerns the whole process, which is the app's",

@@ -70,6 +70,7 @@ internal sealed class InProcessMember : IAsyncDisposable
         await _plane.StartAsync();
         var hooks = new MemberHooks
         {
+            MetricsAddress = _ports.HealthAddress,
             AppProblem = () => _obstacle ?? _health.Problem,
             FindSettingErrors = () => _reload.Errors,
             BeforeDrain = WaitForAppAsync,

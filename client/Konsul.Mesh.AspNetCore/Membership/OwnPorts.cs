@@ -1,3 +1,4 @@
+using System.Net;
 using Konsul.Mesh.AspNetCore.Configuration;
 using Konsul.Mesh.Hosting.Admin;
 using Konsul.Mesh.Hosting.Lifecycle;
@@ -16,6 +17,7 @@ internal sealed class OwnPorts : IAsyncDisposable
 
     private readonly HealthEndpoint _health;
     private readonly AdminEndpoint? _admin;
+    private readonly InheritableListener _healthPort = new();
 
     /// <param name="drain">Makes the readiness probe fail once it has begun.</param>
     public OwnPorts(MeshSettings settings, MeshMember member, ProxyEngine engine, Drain drain)
@@ -55,10 +57,13 @@ internal sealed class OwnPorts : IAsyncDisposable
         });
     }
 
+    /// <summary>Null without a probe port, and before the start.</summary>
+    public IPEndPoint? HealthAddress => _healthPort.Socket?.LocalEndPoint as IPEndPoint;
+
     /// <exception cref="StartupException">An address cannot be bound.</exception>
     public async Task StartAsync()
     {
-        await _health.StartAsync(new InheritableListener());
+        await _health.StartAsync(_healthPort);
         await (_admin?.StartAsync(CancellationToken.None) ?? Task.CompletedTask);
     }
 

@@ -27,6 +27,9 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
 
     public PathNormalizer Normalizer => PathNormalizer.Of(ListenerTranslator.Normalization(view));
 
+    /// <summary>The zone of an instance; empty if it has none.</summary>
+    public string ZoneOf(ServiceInstance instance) => LocalityTranslator.Of(view, instance).Zone;
+
     /// <summary>The remote services needed to evaluate a cluster.</summary>
     public IEnumerable<RemoteService> Needs(ClusterTarget target) =>
         target.Peer.Length > 0 || target.IsIn(options.Datacenter) ? [] : RemoteEndpoints.Needs(target);

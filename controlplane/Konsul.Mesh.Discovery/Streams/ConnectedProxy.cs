@@ -17,6 +17,12 @@ public sealed record ConnectedProxy(
     /// <summary>As the proxy reports it; may be empty.</summary>
     public string AdminAddress { get; init; } = "";
 
+    /// <summary>As the proxy reports it; may be empty.</summary>
+    public string MetricsAddress { get; init; } = "";
+
+    /// <summary>The accessor ID of the token that opened the stream; empty without ACLs.</summary>
+    public string TokenAccessor { get; init; } = "";
+
     /// <summary>See <see cref="DiscoveryService.ProxiesWithSyncedIndex"/>; otherwise 0.</summary>
     public ulong SyncedIndex { get; init; }
 

@@ -10,6 +10,9 @@ public sealed record EndpointVisibility(IReadOnlyList<Topic> Topics, Func<ReadAc
 {
     public static EndpointVisibility Unlimited { get; } = new([], static () => null);
 
+    /// <summary>The accessor ID of the token; empty without ACLs.</summary>
+    public string TokenAccessor { get; init; } = "";
+
     /// <summary>Whether the token may read a config entry, by kind and name, as of the last call of <see cref="GetAccess"/>.</summary>
     public Func<string, string, bool> ReadsEntry { get; init; } = static (_, _) => true;
 }

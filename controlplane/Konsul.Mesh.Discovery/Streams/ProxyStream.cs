@@ -70,6 +70,8 @@ internal sealed class ProxyStream(
         {
             Features = [.. ProxyFeatures.Current.Where(proxy.Features.Contains)],
             AdminAddress = proxy.AdminAddress,
+            MetricsAddress = proxy.MetricsAddress,
+            TokenAccessor = visibility.TokenAccessor,
             SettingErrors = [.. errors[false]],
             UnreadableClusters = (translation?.Unreadable ?? []).Union(_directory?.Unreadable ?? []),
             UnreadableServices = UnreadableServices.Of(context.Store.View, translation),

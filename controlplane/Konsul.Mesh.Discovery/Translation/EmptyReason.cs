@@ -12,6 +12,7 @@ public static class EmptyReason
     public const string Unreadable = "no instance is registered that this proxy's ACL token may read";
     public const string NoSidecar = "its instances have no sidecar";
     public const string NoReadableSidecar = "its instances have no sidecar that this proxy's ACL token may read";
+    public const string CallerOnly = "its sidecars have no service port, so it only calls others";
     public const string SidecarsDown = "its sidecars are down or cannot reach the servers";
     public const string Unhealthy = "every instance fails a health check";
     public const string Held = "its instances are held until their version is released";
@@ -48,6 +49,8 @@ public static class EmptyReason
             return catalog.Instances(target.Service).Where(isVisible).All(IsCritical) ? Unhealthy : NoPort;
         }
 
+        if (proxies.TrueForAll(proxy => proxy.IsCallerOnly()))
+            return CallerOnly;
         if (!target.IsWhole && EndpointsTranslator.Of(view, proxies).Any(EndpointsTranslator.IsHealthy))
             return EmptySubset;
         if (proxies.Exists(one => catalog.StandingOf(one) == Standing.Held))

@@ -20,8 +20,8 @@ internal static class ListenerTranslator
         var isPod = PodRecords.IsOnPod(view.Catalog, sidecar);
         var localPort = PodRecords.Serves(view.Catalog, sidecar) ? PodRecords.LocalPort(view.Catalog, sidecar) : 0;
 
-        // An xDS agent binds and forwards nothing, but its settings travel in the listener, which needs a port.
-        if (sidecar.IsXdsAgent() && !isPod)
+        // These bind and forward nothing, but their settings travel in the listener, which needs a port.
+        if ((sidecar.IsXdsAgent() || sidecar.IsCallerOnly()) && !isPod)
             localPort = proxy.LocalServicePort > 0 ? proxy.LocalServicePort : sidecar.Port;
         var place = LocalityTranslator.Of(view, sidecar);
         return sidecar.Port == 0 || (localPort == 0 && !proxy.IsOnSocket && !isPod)

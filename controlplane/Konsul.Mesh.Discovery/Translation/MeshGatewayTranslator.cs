@@ -41,8 +41,13 @@ internal static class MeshGatewayTranslator
             [cache.TrustBundle(view, domain, options.AllowsTls12), cache.Intentions(view, gateway.Name, options.DefaultAllow)];
         var clusters = new List<string>();
         var services = view.Catalog.AllInstances.Select(i => i.Kind == ServiceKind.ConnectProxy ? i.Proxy!.DestinationServiceName : i.Name)
-            .Distinct().Where(s => EndpointsTranslator.Instances(view, s).Any() && access?.Service(s) != false)
+            .Distinct()
+            .Where(s => EndpointsTranslator.Instances(view, s).Any(i => !i.IsCallerOnly()) && access?.Service(s) != false)
             .ToDictionary(s => s, s => ClusterTarget.AllOf(view.Config, s, options.Datacenter).ToArray());
+
+        // A service that only calls others gets a route as soon as one of its instances has a port.
+        topics.UnionWith(view.Catalog.AllInstances.Where(i => i is { Proxy: not null } && i.IsCallerOnly())
+            .Select(i => Topic.Connect(i.Proxy!.DestinationServiceName)));
         foreach (var target in services.OrderBy(s => s.Key, StringComparer.Ordinal).SelectMany(s => s.Value))
         {
             var sni = ServiceSni.ForService(target.Service, target.Datacenter, domain, target.IsWhole ? null : target.SubsetName);
@@ -124,5 +129,5 @@ internal static class MeshGatewayTranslator
         where view.Cluster.Servers.Any(s => s.Name == instance.Node)
         let port = ushort.TryParse(instance.Meta.GetValueOrDefault(Names.WanPortKey), out var parsed) ? parsed : 0
         where port > 0
-        select instance with { Port = port };
+        select instance with { Address = instance.Meta.GetValueOrDefault(Names.WanHostKey, instance.Address), Port = port };
 }

@@ -39,13 +39,13 @@ public static class PodRecords
         var proxy => catalog.Instance(sidecar.Node, proxy.DestinationServiceId)?.Port ?? 0,
     };
 
-    /// <summary>False for an xDS agent, and a pod that only calls others. A port that is the sidecar's own would loop.</summary>
+    /// <summary>False for an xDS agent, and a workload that only calls others. A port that is the sidecar's own would loop.</summary>
     public static bool Serves(CatalogView catalog, ServiceInstance instance)
     {
         if (instance.IsProxyless())
             return !instance.IsXdsAgent();
         if (!IsOnPod(catalog, instance))
-            return true;
+            return !instance.IsCallerOnly();
 
         // The instance's port may be another container's, which the library cannot serve.
         var port = instance.IsInProcess() ? instance.Proxy?.LocalServicePort ?? 0 : LocalPort(catalog, instance);

@@ -97,7 +97,8 @@ internal sealed class ClusterBootstrap(ClusterOptions options, PeerTransport tra
         LogOnce(options.BootstrapExpect > 0
             ? $"Waiting for {options.BootstrapExpect} servers to bootstrap the cluster; found "
                 + $"{seen.Values.Count(v => v.Expect == options.BootstrapExpect) + 1}"
-            : "Waiting for a cluster to join. To create one, set --bootstrap-expect on all servers or --raft-bootstrap on one");
+            : "Waiting for a cluster to join. To create one, set --raft-bootstrap on one server, or a --bootstrap-expect above 1 on all. "
+                + "A server that is to run alone needs no --retry-join");
 
         // A lone founder announces itself for one round first, so that of two such servers at least one sees the other.
         var mayFound = circle.Length > 1 || (before.SequenceEqual(circle) && (isComplete || time.GetElapsedTime(_started) >= SearchTime));

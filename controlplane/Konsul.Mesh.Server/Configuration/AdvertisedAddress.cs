@@ -9,6 +9,10 @@ namespace Konsul.Mesh.Server.Configuration;
 /// <summary>The address of this server's node in the catalog, which is also that of services registered without one.</summary>
 internal static class AdvertisedAddress
 {
+    /// <summary>That of the HTTP API. A server that keeps this plaintext port on loopback is known by the port that proxies dial.</summary>
+    public static string OfNode(ServerSettings settings) =>
+        settings.Advertise ?? Of(settings.Http.IsLoopback && !settings.Grpc.IsLoopback ? settings.Grpc : settings.Http);
+
     /// <summary>The listen address or, for a wildcard, the first address of the host on which it can be reached.</summary>
     public static string Of(HostPort listened)
     {

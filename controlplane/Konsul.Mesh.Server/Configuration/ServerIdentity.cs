@@ -46,7 +46,13 @@ internal sealed record ServerIdentity(
     /// <summary>The port of --wan-addr once it is listened on; 0 without.</summary>
     public int WanPort { get; set; }
 
-    public string HttpText => new HostPort(Address, HttpPort).ToString();
+    /// <summary>Where gateways reach that port; null without one.</summary>
+    public string? WanHost { get; init; }
+
+    /// <summary>Where the HTTP API is, which may be on loopback.</summary>
+    public string HttpHost { get => field ?? Address; init; }
+
+    public string HttpText => new HostPort(HttpHost, HttpPort).ToString();
 
     public string RaftText => new HostPort(Address, RaftPort).ToString();
 
@@ -57,8 +63,10 @@ internal sealed record ServerIdentity(
     {
         return new ServerIdentity(
             settings.NodeName, NodeIdOf(settings.Datacenter, settings.NodeName), settings.Datacenter, settings.PrimaryDatacenter,
-            settings.Advertise ?? AdvertisedAddress.Of(settings.Http), settings.Version)
+            AdvertisedAddress.OfNode(settings), settings.Version)
         {
+            HttpHost = settings.Advertise ?? AdvertisedAddress.Of(settings.Http),
+            WanHost = settings.Wan is { } wan ? settings.Advertise ?? AdvertisedAddress.Of(wan) : null,
             RaftPort = settings.Raft.Port,
             Quota = settings.Quota,
             Meta = settings.NodeMeta.ContainsKey(VersionKey) ? settings.NodeMeta : settings.NodeMeta.Add(VersionKey, ConsulRelease.Version),

@@ -58,4 +58,7 @@ internal static class PeerCallKind
 
     /// <summary>Fetches one chunk of such a snapshot.</summary>
     public const ushort ReadRestoreCopy = ClusterNode.FirstHostKind + 18;
+
+    /// <summary>Asks a server's proxies about their rate limits, and fetches the answers that have arrived.</summary>
+    public const ushort PollRateLimits = ClusterNode.FirstHostKind + 19;
 }

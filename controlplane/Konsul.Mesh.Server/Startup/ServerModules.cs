@@ -153,7 +153,7 @@ internal sealed class ServerModules
             new TxnEndpoints(state, queries, api, server.Settings.ValueLimits),
             new EtcdJsonEndpoints(_etcd, parts.Drain.Draining),
             new IntentionEndpoints(state, queries, server.Security, time),
-            new RehearsalEndpoints(queries, Traffic.Store, api, server.Security),
+            new RehearsalEndpoints(queries, Traffic.Store, api, server.Security, _discovery),
             new ConfigEndpoints(state, queries, time),
             new ConfigSetEndpoints(state, time),
             new HistoryEndpoints(state, queries, api, new(_discovery.Options), time),
@@ -228,7 +228,7 @@ internal sealed class ServerModules
         var addresses = new ServerAddresses(
             identity.NodeName,
             new HostPort(AdvertisedAddress.OfRaft(settings), settings.Raft.Port).ToString(),
-            new HostPort(identity.Address, Listeners.HttpPort).ToString(),
+            new HostPort(identity.HttpHost, Listeners.HttpPort).ToString(),
             new HostPort(settings.Advertise ?? AdvertisedAddress.Of(settings.Grpc), Listeners.GrpcPort).ToString());
         await Log.ListenAsync(addresses, _ca.PeerIdentity);
         (identity.RaftPort, identity.HttpPort, identity.GrpcText) = (Log.Node?.Port ?? 0, Listeners.HttpPort, addresses.Grpc);

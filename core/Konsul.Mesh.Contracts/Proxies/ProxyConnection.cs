@@ -24,6 +24,12 @@ public sealed record ProxyConnection
     /// <summary>The proxy's admin API listens here, on its own host. It is empty if the proxy does not tell.</summary>
     public string AdminAddress { get; set; } = "";
 
+    /// <summary>The proxy serves its metrics on this address of its own host. It is empty if the proxy does not tell.</summary>
+    public string MetricsAddress { get; set; } = "";
+
+    /// <summary>The proxy uses the token with this accessor ID. It is empty without ACLs, and without `acl:read`.</summary>
+    public string TokenAccessor { get; set; } = "";
+
     /// <summary>The stream began at this time.</summary>
     public DateTimeOffset ConnectedSince { get; set; }
 

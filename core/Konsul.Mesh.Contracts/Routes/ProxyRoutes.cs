@@ -1,6 +1,6 @@
 namespace Konsul.Mesh.Contracts.Routes;
 
-/// <summary>The route that shows connected proxies.</summary>
+/// <summary>The routes that show proxies.</summary>
 public static class ProxyRoutes
 {
     /// <summary>On a list that is empty because the token may read none of the connected proxies.</summary>
@@ -19,5 +19,23 @@ public static class ProxyRoutes
                 + "`SyncedIndex`. This needs a leader.") { IsFlag = true },
         ],
         Response = MeshJson.Default.IReadOnlyListProxyConnection,
+    };
+
+    public static readonly MeshRoute Targets = new("GET", "/v1/mesh/targets", "listScrapeTargets")
+    {
+        Summary = "Lists the datacenter's servers and its registered proxies for the `http_sd_configs` of Prometheus. The default "
+            + "namespace lists the proxies of all namespaces.",
+        Permission = "A target is listed if the token has `node:read` on it, and for a proxy also `service:read`.",
+        Response = MeshJson.Default.IReadOnlyListScrapeTarget,
+    };
+
+    public static readonly MeshRoute RateLimits = new("GET", "/v1/mesh/ratelimits", "listProxyRateLimits")
+    {
+        Summary = "Asks the connected proxies about their rate limits, and waits for up to 2 s. A proxy that has neither a limit nor "
+            + "Redis is left out. The default namespace lists the proxies of all namespaces.",
+        Permission = "A proxy is listed if the token has `node:read` and `service:read` on it. A limit needs `service:read` on its "
+            + "service, and its keys need `service:write`.",
+        Parameters = [new("service", "Only the proxies of this service or gateway are asked.")],
+        Response = MeshJson.Default.IReadOnlyListProxyRateLimits,
     };
 }

@@ -26,21 +26,25 @@ public sealed class InheritableListener : IConnectionListenerFactory, IConnectio
 
     public EndPoint EndPoint => _socket!.LocalEndPoint!;
 
-    /// <summary>Whether to take any free port if the one that Kestrel asks for is in use.</summary>
-    public bool MayMove { get; set; }
+    /// <summary>The ports to try in turn if the one that Kestrel asks for is in use. 0 is any free one.</summary>
+    public IReadOnlyList<int> FallbackPorts { get; set; } = [];
 
     /// <summary>Before Kestrel starts, which then binds nothing.</summary>
     public void Inherit(Socket listening) => _socket = listening;
 
     public ValueTask<IConnectionListener> BindAsync(EndPoint endpoint, CancellationToken cancellationToken = default)
     {
-        try
+        for (var tried = 0; _socket is null; tried++)
         {
-            _socket ??= Listen(endpoint);
-        }
-        catch (SocketException e) when (MayMove && e.SocketErrorCode == SocketError.AddressAlreadyInUse && endpoint is IPEndPoint taken)
-        {
-            _socket = Listen(new IPEndPoint(taken.Address, 0));
+            try
+            {
+                _socket = Listen(endpoint);
+            }
+            catch (SocketException e)
+                when (tried < FallbackPorts.Count && e.SocketErrorCode == SocketError.AddressAlreadyInUse && endpoint is IPEndPoint taken)
+            {
+                endpoint = new IPEndPoint(taken.Address, FallbackPorts[tried]);
+            }
         }
 
         return new ValueTask<IConnectionListener>(this);

@@ -18,6 +18,9 @@ public sealed record OutboundListener
     /// <summary>The <see cref="Cluster.Name"/> it leads to.</summary>
     public required string Cluster { get; init; }
 
+    /// <summary>Whether it stands in for the same port of 127.0.0.1, for one Unix user. Only the sidecar itself sets this.</summary>
+    public bool IsPrivate { get; init; }
+
     /// <summary>Null for the default.</summary>
     public RequestNormalization? Normalization { get; init; }
 }

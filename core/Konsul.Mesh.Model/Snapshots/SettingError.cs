@@ -20,6 +20,9 @@ public sealed record SettingError(string Kind, string Setting, string Reason)
     public const string Token = "token";
     public const string Tracing = "tracing";
 
+    /// <summary>The nftables rules that lead an app's user to its own sidecar.</summary>
+    public const string UserRules = "user-rules";
+
     /// <summary>A destination that a connected gRPC client cannot reach.</summary>
     public const string XdsClient = "xds-client";
 

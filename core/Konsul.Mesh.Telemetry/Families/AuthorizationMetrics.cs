@@ -9,6 +9,7 @@ public sealed class AuthorizationMetrics
     private readonly CounterFamily _allowed;
     private readonly CounterFamily _denied;
     private readonly CounterFamily _external;
+    private readonly CounterFamily _otherUsers;
 
     internal AuthorizationMetrics(MetricRegistry registry)
     {
@@ -21,7 +22,11 @@ public sealed class AuthorizationMetrics
         _external = registry.Counter(
             "konsul.proxy.authz.external_checks", "{check}",
             "External authorization checks by result: ok, denied, error or failure_mode_allowed.", "destination", "authorizer", "result");
+        _otherUsers = registry.Counter(
+            "konsul.proxy.authz.other_users", "{connection}", "Local connections refused because they were not the app user's.");
     }
+
+    public Counter.Child OtherUsers => _otherUsers.With();
 
     public Counter.Child External(string destination, string authorizer, string result) => _external.With(destination, authorizer, result);
 

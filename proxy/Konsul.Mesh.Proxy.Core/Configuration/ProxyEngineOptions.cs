@@ -259,6 +259,12 @@ public sealed record ProxyEngineOptions
     /// <remarks>With null, the default, HTTP comes from an address that does not look local, and the system chooses for the rest.</remarks>
     public IPAddress? AppSource { get; init; }
 
+    /// <summary>Null, the default, lets everyone who can reach an outbound listener use it.</summary>
+    public ILocalClientGuard? LocalClients { get; init; }
+
+    /// <summary>False for an app that only calls others: the inbound listener's settings apply, but its port is not bound.</summary>
+    public bool AcceptsPeers { get; init; } = true;
+
     /// <summary>Null, the default, for an app that listens on a socket.</summary>
     public IHostedApp? HostedApp
     {

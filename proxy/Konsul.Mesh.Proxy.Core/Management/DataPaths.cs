@@ -31,6 +31,7 @@ internal sealed class DataPaths : IDisposable
     private readonly RequestDispatcher _dispatcher;
     private readonly InboundHandler _inbound;
     private readonly OutboundHandler _outbound;
+    private readonly IConnectionHandler _fromApp;
     private readonly IngressHandler _ingress;
     private readonly SniPassthroughHandler _sniPassthrough;
 
@@ -76,6 +77,7 @@ internal sealed class DataPaths : IDisposable
             time, hosts);
         _outbound = new OutboundHandler(
             Http, outbound, ingress, tcp, parts.Egress.Router, plaintext, parts.Relays, options, metrics.Bounds, time, log);
+        _fromApp = options.LocalClients is { } guard ? new GuardedOutboundHandler(_outbound, guard, options) : _outbound;
         InProcess = new InProcessDialer(
             CreateListener(socket: null, ListenerModel.Removed), _outbound, host => model.Current.Route(host), parts.Egress.Passthrough);
         var connections = new ConnectionRouter(tcp, parts.Relays, options.HandshakeTimeout, options.TransportTime);
@@ -116,7 +118,8 @@ internal sealed class DataPaths : IDisposable
         { IsSniPassthrough: true } => _sniPassthrough,
         { AcceptsPeers: true } => _inbound,
         { Ingress: not null } => _ingress,
-        _ => _outbound,
+        { Exposed.IsEmpty: false } => _outbound,
+        _ => _fromApp,
     };
 
     /// <summary>Closes the pools of the app's ports that none of the listeners leads to.</summary>

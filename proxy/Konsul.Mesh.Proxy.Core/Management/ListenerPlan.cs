@@ -18,14 +18,15 @@ internal sealed record ListenerPlan(IReadOnlyList<(string Key, IPEndPoint Addres
 
     /// <param name="capture">Where captured connections go.</param>
     /// <param name="ports">Null outside of pods.</param>
+    /// <param name="acceptsPeers">False to leave out the inbound listener.</param>
     /// <returns>The plan, or the reason why there is none.</returns>
     public static (ListenerPlan? Plan, string? Refusal) Of(
         ProxySnapshot snapshot, ImmutableDictionary<string, RoutedCluster> clusters, IReadOnlyList<(int Port, ListenerModel Model)> gateway,
-        CaptureModel? capture, AppPorts? ports)
+        CaptureModel? capture, AppPorts? ports, bool acceptsPeers)
     {
         var wanted = new List<(string, IPEndPoint, ListenerModel)>();
         var addresses = new Dictionary<IPEndPoint, string>();
-        if (snapshot.Inbound is { } inbound)
+        if (acceptsPeers && snapshot.Inbound is { } inbound)
         {
             var model = new ListenerModel("inbound", snapshot.Service, inbound.Protocol, inbound, null)
             {
@@ -62,7 +63,7 @@ internal sealed record ListenerPlan(IReadOnlyList<(string Key, IPEndPoint Addres
             var model = new ListenerModel(outbound.Name, snapshot.Service, outbound.Protocol, null, cluster)
             {
                 Normalizer = PathNormalizer.Of(outbound.Normalization),
-                Capture = cluster is null ? capture : null,
+                Capture = cluster is null && !outbound.IsPrivate ? capture : null,
             };
             if (cluster is null && !model.IsHttp)
             {

@@ -94,7 +94,7 @@ internal sealed class ListenerSet(Func<Socket, ListenerModel, ListenerState> cre
                     catch (SocketException e)
                     {
                         fresh.ForEach(f => f.Stop());
-                        return (null, $"Listener {model.Name} cannot be bound to {address}: {e.Message}.");
+                        return (null, $"Listener {model.Name} cannot be bound to {address}: {BindFailure.Describe(address, e)}.");
                     }
                 }
             }

@@ -64,7 +64,7 @@ internal sealed class SnapshotApplier(EngineParts parts, DataPaths paths, Listen
 
         var appPorts = PlanAppPorts(old, next);
         var capture = CaptureModel.Of(next, clusters, parts.Clusters.DirectInstances, ServiceLoader);
-        var (wanted, listenerRefusal) = ListenerPlan.Of(next, clusters, gatewayPorts, capture, appPorts);
+        var (wanted, listenerRefusal) = ListenerPlan.Of(next, clusters, gatewayPorts, capture, appPorts, parts.Context.Options.AcceptsPeers);
         if (wanted is null)
         {
             return (null, listenerRefusal);

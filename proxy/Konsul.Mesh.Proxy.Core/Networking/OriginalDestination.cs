@@ -24,9 +24,26 @@ internal static class OriginalDestination
             return null;
         }
 
-        // The address follows the port in sockaddr_in, and the flow info in sockaddr_in6.
-        var found = new IPEndPoint(new IPAddress(isIpv6 ? address[8..24] : address[4..8]), BinaryPrimitives.ReadUInt16BigEndian(address[2..]));
+        var found = Read(address, isIpv6);
         return found.Equals(LocalOf(accepted)) ? null : found;
+    }
+
+    /// <summary>The same for an IPv4 socket of the runtime.</summary>
+    public static IPEndPoint? OfSocket(Socket accepted)
+    {
+        Span<byte> address = stackalloc byte[16];
+        try
+        {
+            accepted.GetRawSocketOption(LevelIp, Option, address);
+        }
+        catch (SocketException)
+        {
+            // Connection tracking is not available.
+            return null;
+        }
+
+        var found = Read(address, isIpv6: false);
+        return found.Equals(accepted.LocalEndPoint) ? null : found;
     }
 
     /// <summary>The local end, as IPv4 if a dual-stack socket accepted an IPv4 connection.</summary>
@@ -35,4 +52,8 @@ internal static class OriginalDestination
         var local = accepted.LocalEndPoint as IPEndPoint ?? throw new IOException("The connection is closed.");
         return local.Address.IsIPv4MappedToIPv6 ? new IPEndPoint(local.Address.MapToIPv4(), local.Port) : local;
     }
+
+    /// <summary>The address follows the port in sockaddr_in, and the flow info in sockaddr_in6.</summary>
+    private static IPEndPoint Read(ReadOnlySpan<byte> address, bool isIpv6) =>
+        new(new IPAddress(isIpv6 ? address[8..24] : address[4..8]), BinaryPrimitives.ReadUInt16BigEndian(address[2..]));
 }

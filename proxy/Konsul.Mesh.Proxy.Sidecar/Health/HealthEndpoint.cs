@@ -39,8 +39,9 @@ internal sealed class HealthEndpoint(AdminOptions host, SidecarOptions options, 
     /// <exception cref="StartupException">Cannot listen (69).</exception>
     public async Task StartAsync(InheritableListener port)
     {
-        if (options.HealthAddress is not { } address)
+        if (options.Health is not var (address, fallbackPorts))
             return;
+        port.FallbackPorts = fallbackPorts;
         var endPoint = address.ToEndPoint();
         if (endPoint.Address.Equals(IPAddress.Any))
             endPoint.Address = DualStack.Bindable(IPAddress.IPv6Any);

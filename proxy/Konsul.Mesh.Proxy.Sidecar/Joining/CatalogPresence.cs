@@ -28,6 +28,11 @@ internal sealed class CatalogPresence(
             return;
         }
 
+        if (service.IsCallerOnly)
+        {
+            log.LogInformation("{Service} has no {Option}, so it only calls others.", service.Name, options.Spelling["service-port"]);
+        }
+
         var address = await FindAddressAsync(service, plane.Inbound, cancellation);
         address.Changed += servers.Pool.AbortAll;
         address.Changed += plane.Reconnect;
@@ -42,6 +47,8 @@ internal sealed class CatalogPresence(
         {
             Unavailability = () => isServedByAnother && !state.Serving.IsCompleted ? null : state.Unavailability,
             Spelling = options.Spelling,
+            AppUser = options.AppUser?.Name,
+            MetricsAddress = hooks.MetricsAddress,
             OnRegistered = name =>
             {
                 node.Node = name ?? node.Node;
@@ -55,6 +62,10 @@ internal sealed class CatalogPresence(
         else if (hooks.AppProblem is { } appProblem)
         {
             registration.Probe = (_, _, _) => Task.FromResult(appProblem());
+        }
+        else if (service is { IsCallerOnly: true, HttpCheck: null })
+        {
+            registration.Probe = (_, _, _) => Task.FromResult<string?>(null);
         }
 
         state.Watch(registration);

@@ -39,6 +39,8 @@ internal sealed class LocalListeners
             return;
         }
 
+        var endPoint = _address.ToEndPoint();
+        Wanted = Listener(Name, endPoint.Address, endPoint.Port);
         if (!isInherited && BindError(_address) is { } error)
         {
             if (required)
@@ -51,9 +53,11 @@ internal sealed class LocalListeners
             return;
         }
 
-        var endPoint = _address.ToEndPoint();
-        _listener = Listener(Name, endPoint.Address, endPoint.Port);
+        _listener = Wanted;
     }
+
+    /// <summary>The listener that routes by Host, even if another program has its port; null if none is configured.</summary>
+    public OutboundListener? Wanted { get; }
 
     /// <summary>Whether traffic is redirected to this proxy in transparent mode. An app in the same process connects in memory.</summary>
     public bool Captures { get; init; } = true;

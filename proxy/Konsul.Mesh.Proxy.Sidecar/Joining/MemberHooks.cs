@@ -1,3 +1,4 @@
+using System.Net;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Wire.Streaming;
@@ -12,6 +13,9 @@ internal sealed record MemberHooks
 
     /// <summary>Where the host's admin API listens, which the servers are told; null if it has none.</summary>
     public HostPort? AdminAddress { get; init; }
+
+    /// <summary>Where the host serves its metrics; null if nowhere.</summary>
+    public IPEndPoint? MetricsAddress { get; init; }
 
     /// <summary>Whether leaving deregisters the instance. It must not while another process serves it.</summary>
     public Func<bool> OwnsInstance { get; init; } = () => true;

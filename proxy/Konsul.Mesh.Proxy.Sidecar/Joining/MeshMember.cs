@@ -89,6 +89,7 @@ internal sealed class MeshMember : IDisposable
     public async Task RunAsync(IDataPlane plane, MemberHooks hooks, CancellationToken leave, CancellationToken forced)
     {
         _node.AdminAddress = hooks.AdminAddress?.ToString() ?? "";
+        _node.MetricsAddress = hooks.MetricsAddress?.ToString() ?? "";
         State.Watch(Identity);
         await using var reporter = new TrafficReporter(
             Options.Engine.ReportTraffic ? plane.Reports : null, _node, Servers.Pool.Keepalive,

@@ -3,8 +3,10 @@ using System.Net.Sockets;
 using Konsul.Mesh.Hosting.Lifecycle;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Control;
 using Konsul.Mesh.Proxy.Core;
+using Konsul.Mesh.Proxy.Sidecar.AppUsers;
 using Konsul.Mesh.Proxy.Sidecar.Options;
 using Konsul.Mesh.Proxy.Sidecar.Registration;
 using Konsul.Mesh.Proxy.Sidecar.Reporting;
@@ -22,8 +24,14 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
     /// <summary>Null unless the app is in this process.</summary>
     private readonly HostedInbound? _hosted;
 
+    /// <summary>Null unless the sidecar is tied to its app's user.</summary>
+    private readonly PrivateListeners? _private;
+
     /// <summary>Null until it has started.</summary>
     private LocalListeners? _local;
+
+    /// <summary>The last upstream whose port could not be bound.</summary>
+    private volatile UnboundUpstream? _unbound;
 
     public ProxyDataPlane(MeshMember member)
     {
@@ -33,6 +41,8 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
         _log = loggers.CreateLogger(LogCategories.Sidecar);
         Engine = new ProxyEngine(_options.Engine, member.Identity, loggers, metrics, time, outside: member.LinkedIdentities);
         _hosted = _options.Limits.HostedApp is null ? null : new HostedInbound();
+        _private = _options.AppUser is { } user ? new PrivateListeners(new UserRedirect(user.Id), () => Engine.Current) : null;
+        member.State.FindUnreachableUpstream = FindUnreachableUpstream;
         Reports = new EngineReports(Engine);
     }
 
@@ -67,19 +77,21 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
     public async Task<string?> ApplyAsync(ProxySnapshot snapshot)
     {
         var local = _local ?? throw new InvalidOperationException("The data plane has not started.");
+        ProxySnapshot WithOwnListeners() => _private?.AddTo(local.AddTo(snapshot), local.Wanted) ?? local.AddTo(snapshot);
+
         snapshot = _hosted?.Adapt(snapshot) ?? snapshot;
         OnApplying?.Invoke(snapshot);
         if (_member.Stopping.IsCancellationRequested)
         {
             // Services are loaded until the drain ends.
-            return await Engine.ApplyAsync(local.AddTo(snapshot));
+            return await Engine.ApplyAsync(WithOwnListeners());
         }
 
         _member.LinkedIdentities.Update(snapshot);
-        var refusal = await Engine.ApplyAsync(local.AddTo(snapshot));
+        var refusal = await Engine.ApplyAsync(WithOwnListeners());
         if (refusal is not null && local.TryDropHostListener(Engine.Current))
         {
-            refusal = await Engine.ApplyAsync(snapshot);
+            refusal = await Engine.ApplyAsync(WithOwnListeners());
         }
 
         if (refusal is null)
@@ -88,13 +100,14 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
         }
         else
         {
-            AvoidTakenPort(snapshot.Inbound);
+            AvoidTakenPort(_options.Engine.AcceptsPeers ? snapshot.Inbound : null);
+            _unbound = FindUnbound(snapshot) ?? _unbound;
         }
 
         return refusal;
     }
 
-    public IEnumerable<SettingError> FindSettingErrors() => [.. Engine.FindSettingErrors(), .. _hosted?.Errors ?? []];
+    public IEnumerable<SettingError> FindSettingErrors() => [.. Engine.FindSettingErrors(), .. _hosted?.Errors ?? [], .. FindLostRules()];
 
     public ProxylessProbe? CreateProbe(ServiceOptions service, HostAddress address) => null;
 
@@ -103,6 +116,45 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
     public Task DrainAsync(TimeSpan limit, CancellationToken forced) => Engine.DrainAsync(limit, forced);
 
     public ValueTask DisposeAsync() => Engine.DisposeAsync();
+
+    private IEnumerable<SettingError> FindLostRules() =>
+        from lost in _private?.FindLostRules() ?? []
+        let effect = lost.FailsCalls ? ", and another program has that port" : ""
+        let setting = $"the rule for the upstream port {lost.Port}"
+        select new SettingError(SettingError.UserRules, setting, $"It is missing from nftables{effect}.") { FailsCalls = lost.FailsCalls };
+
+    private UnboundUpstream? FindUnbound(ProxySnapshot rejected)
+    {
+        var failures =
+            from listener in rejected.Outbound
+            let address = new HostPort(listener.Address, listener.Port)
+            where address.IsListenable && !IsBound(listener.Port)
+            let error = LocalListeners.BindError(address)
+            where error is not null
+            let reason = $"cannot bind {address}: {BindFailure.Describe(address.ToEndPoint(), error)}"
+            select new UnboundUpstream(listener.Port, reason, CountResponses());
+        return failures.FirstOrDefault();
+    }
+
+    /// <summary>Why the app cannot reach one of its upstreams; null if it can reach all.</summary>
+    private string? FindUnreachableUpstream()
+    {
+        if (_unbound is { } unbound && !IsBound(unbound.Port))
+        {
+            // The rest of a rejected update is applied before its NACK. The rejection also ends when the upstream is removed.
+            var isBeingRejected = unbound.Responses == CountResponses();
+            if (isBeingRejected || _member.State.Discovery.Types.Any(type => type.LastRefusal is not null))
+            {
+                return unbound.Reason;
+            }
+        }
+
+        return FindLostRules().FirstOrDefault(error => error.FailsCalls) is { } lost ? $"cannot use {lost.Setting}: {lost.Reason}" : null;
+    }
+
+    private long CountResponses() => _member.State.Discovery.Types.Sum(type => type.Accepted + type.Refused);
+
+    private bool IsBound(int port) => Engine.Current.Outbound.Any(listener => listener.Port == port);
 
     private IPEndPoint? ReserveInbound()
     {
@@ -148,4 +200,7 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
             _log.LogError("Cannot bind an inbound port on {Address}: {Reason}", inbound.Address, e.Message);
         }
     }
+
+    /// <param name="Responses">How many updates had been accepted or rejected before.</param>
+    private sealed record UnboundUpstream(int Port, string Reason, long Responses);
 }

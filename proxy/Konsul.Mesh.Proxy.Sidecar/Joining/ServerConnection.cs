@@ -22,7 +22,7 @@ internal sealed class ServerConnection : IDisposable
         _options = options;
         _time = time;
         _log = log;
-        Trust = new ServerTrust(options.ServerRoots, options.CacheDirectory, time, log);
+        Trust = new ServerTrust(options.ServerRoots, options.RootsDirectory, time, log);
         if (Trust.Pinned is null && options is { IssuerRoots: null, TrustsFirstServer: false })
         {
             FirstContact.RequireLoopback(options.Servers, options.Spelling);

@@ -24,6 +24,7 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
     private readonly ReadinessCondition _memory = Met(context.Readiness.Add("memory"));
     private readonly ReadinessCondition _registration = Met(context.Readiness.Add("registration"));
     private readonly ReadinessCondition _inbound = Met(context.Readiness.Add("inbound"));
+    private readonly ReadinessCondition _upstreams = Met(context.Readiness.Add("upstreams"));
     private readonly ReadinessCondition _catalog = Met(context.Readiness.Add("catalog"));
     private readonly TaskCompletionSource _serving = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<IDisposable> _owned = [];
@@ -39,6 +40,9 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
 
     /// <summary>Why this system can carry no traffic under the configuration in force; null when it can.</summary>
     public string? Obstacle { get; private set; }
+
+    /// <summary>Why the app cannot reach an upstream's port, or null. The proxy is then not ready, but still serves its callers.</summary>
+    public Func<string?> FindUnreachableUpstream { get; set; } = () => null;
 
     /// <summary>Why peers must not send traffic here; null when they may.</summary>
     public string? Unavailability
@@ -139,6 +143,7 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
             return;
         }
 
+        UpdateUpstreams();
         _memory.Met();
         _snapshot.Met();
         UpdateServing();
@@ -167,6 +172,18 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
         }
     }
 
+    private void UpdateUpstreams()
+    {
+        if (FindUnreachableUpstream() is { } reason)
+        {
+            _upstreams.NotMet(reason);
+        }
+        else
+        {
+            _upstreams.Met();
+        }
+    }
+
     private void UpdateReadiness(IdentityClient identity)
     {
         _names.RenewIfNeeded(identity);
@@ -191,6 +208,7 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
             _memory.Met();
         }
 
+        UpdateUpstreams();
         if (identity.RemainingLife is not { } left)
         {
             return;

@@ -58,6 +58,11 @@ internal static class ProxySchema
             {
                 Placeholder = "DIR",
             },
+            OptionSpec.Text("state-dir",
+                "Keep the roots that the proxy has learned here instead of in --cache-dir, so that they outlast a reboot") with
+            {
+                Placeholder = "DIR",
+            },
             OptionSpec.Text("hot-restart",
                 "Unix socket for hot restart: a new process started with the same path takes over the listeners") with
             {
@@ -101,6 +106,8 @@ internal static class ProxySchema
                 Placeholder = "[NAMESPACE/]NAME[@PEER]:LOCAL_PORT[:DATACENTER]",
                 Check = text => UpstreamOption.TryParse(text, out _, out var reason) ? null : reason,
             },
+            AppUserOption.Option,
+            PrepareHost,
             AppSourceOption.Option,
             OptionSpec.Listen("inbound-addr", "Address of the inbound mTLS listener; default: assigned by the server"),
             OptionSpec.Listen("outbound-addr", "Address of the outbound listener, which routes by Host header", DefaultOutbound),
@@ -168,6 +175,7 @@ internal static class ProxySchema
                 Placeholder = "DIR",
             },
             HealthAddress,
+            PrepareHost,
             .. ClientHeaderOptions.Specs,
             TrustedHops("Ingress: number of trusted proxies in front that append to X-Forwarded-For"),
             ForwardClientCertificate,
@@ -178,7 +186,9 @@ internal static class ProxySchema
             OptionSpec.Duration("timeout", "Maximum time to wait", "2m"))
         .RequireValue(
             "ca-cert", "issuer-root", "redis-tls", "redis-ca-cert", "cert-file", "key-file", "inbound-addr", AdminAccess.WriteOption,
-            LentRoutes.OptionName);
+            LentRoutes.OptionName, AppUserOption.OptionName);
+
+    public const string PrepareHostOption = "prepare-host";
 
     public const string DefaultOutbound = "127.0.0.1:15001";
 
@@ -199,7 +209,7 @@ internal static class ProxySchema
         {
             Placeholder = "[NAMESPACE/]NAME",
         },
-        OptionSpec.Integer("service-port", "Local port of the app", null, 1, ushort.MaxValue),
+        OptionSpec.Integer("service-port", "Local port of the app; without one, the service only calls others", null, 1, ushort.MaxValue),
         OptionSpec.Text("service-id", "Service instance ID; default: NAME-ADDRESS-PORT") with { Placeholder = "ID" },
         OptionSpec.Text("service-address",
             "Address advertised to peers; default: the inbound address, else the local address that reaches the server"),
@@ -211,8 +221,10 @@ internal static class ProxySchema
         OptionSpec.Flag(
             "forward-client-cert", "Keep the X-Forwarded-Client-Cert entries of the --trusted-hops proxies instead of removing them");
 
-    private static OptionSpec HealthAddress { get; } =
-        OptionSpec.Listen("health-addr", "Address that serves only probes and metrics; 0.0.0.0 includes IPv6");
+    private static OptionSpec HealthAddress => HealthAddressOption.Option;
+
+    private static OptionSpec PrepareHost { get; } = OptionSpec.Flag(
+        PrepareHostOption, "As root: copy the token beside --config to --token-file, install the rules for --app-user, and exit");
 
     private static OptionSpec TrustedHops(string help) => OptionSpec.Integer("trusted-hops", help, 0, 0, 100);
 

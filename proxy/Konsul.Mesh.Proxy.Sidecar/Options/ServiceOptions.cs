@@ -20,6 +20,9 @@ internal sealed record ServiceOptions(
     /// <summary>The app's Unix socket. With one, <see cref="Port"/> is only for the catalog, and may be 0.</summary>
     public string? SocketPath { get; init; }
 
+    /// <summary>The app listens nowhere, like a worker that reads a queue.</summary>
+    public bool IsCallerOnly { get; init; }
+
     public ImmutableArray<string> Tags { get; init; } = [];
 
     /// <summary>For the app's record and its sidecar's.</summary>

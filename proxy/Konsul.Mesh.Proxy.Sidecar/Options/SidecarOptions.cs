@@ -52,6 +52,7 @@ internal sealed record SidecarOptions
         CompressesResponses = Service?.Gateway?.CompressesResponses ?? false,
         AcmeWebroot = Service?.Gateway?.AcmeWebroot ?? "",
         CertificateHops = ForwardClientCertificate ? TrustedHops : 0,
+        AcceptsPeers = Service is not { IsCallerOnly: true },
         UseKmux = UseKmux,
         FastestLane = FastestLane,
         PinEventLoops = PinEventLoops,
@@ -78,7 +79,10 @@ internal sealed record SidecarOptions
     /// <summary>Whether konsul-controller registers this proxy, possibly after it has started.</summary>
     public bool IsPod { get; private init; }
 
-    public HostPort? HealthAddress { get; private init; }
+    public HealthAddressOption? Health { get; private init; }
+
+    /// <summary>Null if every user of the host may call through the sidecar.</summary>
+    public AppUserOption? AppUser { get; private init; }
 
     public ImmutableDictionary<string, ProbeOptions> AppProbes { get; private init; } = [];
 
@@ -133,6 +137,9 @@ internal sealed record SidecarOptions
     public string? PodAppNode { get; private init; }
 
     public string? CacheDirectory { get; private init; }
+
+    /// <summary>Where the learned roots are kept; null for nowhere.</summary>
+    public string? RootsDirectory { get; private init; }
 
     /// <summary>The path of the hot restart socket; null disables hot restart.</summary>
     public string? HotRestart { get; private init; }
@@ -225,6 +232,7 @@ internal sealed record SidecarOptions
         return isXds ? options : WithHops(options, values) with
         {
             ServerSocket = ReadServerSocket(values),
+            AppUser = AppUserOption.Read(values),
             AppProbes = ProbeOptions.Read(values),
             CaptureHolder = PlatformOptions.CaptureHolder(values),
             InboundAddress = values.HostPortOrNull("inbound-addr"),
@@ -249,7 +257,7 @@ internal sealed record SidecarOptions
         Token = CredentialOptions.ReadTokenFile(values) ?? values.TextOrNull("token"),
         TokenFile = values.TextOrNull("token-file"),
         ServerRootsFile = values.TextOrNull("ca-cert"),
-        HealthAddress = values.HostPortOrNull("health-addr"),
+        Health = HealthAddressOption.Read(values),
         Node = values.Text("node"),
         ServerRoots = values.TextOrNull("ca-cert") is { } path ? CredentialOptions.ReadRoots(path, values.Spelling) : null,
         IssuerRoots = IssuerRoots.From(values),
@@ -266,6 +274,7 @@ internal sealed record SidecarOptions
         AgentAddress = values.HostPort("agent-addr"),
         AgentMayMove = !values.IsSet("agent-addr"),
         CacheDirectory = values.TextOrNull("cache-dir"),
+        RootsDirectory = values.TextOrNull("state-dir") ?? values.TextOrNull("cache-dir"),
         HotRestart = values.TextOrNull("hot-restart"),
         Redis = RedisOptionsReader.Read(values),
         Tracing = TracingOptionsReader.Read(values),
@@ -327,10 +336,11 @@ internal sealed record SidecarOptions
         }
 
         var socketPath = values.TextOrNull("service-socket");
-        if (socketPath is null && !values.IsSet("service-port"))
+        var isCallerOnly = socketPath is null && !values.IsSet("service-port");
+        if (isCallerOnly && FindOptionOfServer(values) is { } serving)
         {
-            var (service, socket) = (values.Spelling["service"], values.Spelling["service-socket"]);
-            throw values.Invalid("service-port", $"is required with {service}, unless the app listens on {socket}");
+            var (option, socket) = (values.Spelling[serving], values.Spelling["service-socket"]);
+            throw values.Invalid("service-port", $"is required with {option}, unless the app listens on {socket}");
         }
 
         var port = values.IntegerOrNull("service-port") ?? 0;
@@ -339,9 +349,14 @@ internal sealed record SidecarOptions
             Tags = [.. values.List("service-tags")],
             Meta = GuardOptions.Read(values),
             SocketPath = socketPath,
+            IsCallerOnly = isCallerOnly,
             HttpCheck = HttpCheckOptions.Read(values, port, socketPath),
         };
     }
+
+    /// <summary>An option that makes sense only for an app that is called, and so shows that its port was forgotten.</summary>
+    private static string? FindOptionOfServer(OptionValues values) =>
+        values.TextOrNull("check-http") is ['/', ..] ? "check-http" : Array.Find(["protocol", "inbound-addr", "guard"], values.IsSet);
 
     /// <summary>Reads the name, ID and advertised address for self-registration.</summary>
     internal static (string Name, string? Id, string? Address) ReadNames(OptionValues values)

@@ -87,7 +87,7 @@ internal static class RegistrationBody
             ["Address"] = address,
             ["Port"] = service.Port,
             ["Tags"] = new JsonArray([.. service.Tags.Select(tag => (JsonNode)tag)]),
-            ["Check"] = Check(id, service.HttpCheck is null ? "App accepts connections" : "App passes its HTTP check", status),
+            ["Check"] = Check(id, CheckName(service), status),
             ["Connect"] = new JsonObject
             {
                 ["SidecarService"] = new JsonObject
@@ -138,6 +138,23 @@ internal static class RegistrationBody
 
         return app;
     }
+
+    /// <summary>Adds metadata to the record of the sidecar or the gateway, and not to that of an app.</summary>
+    public static void AddProxyMeta(JsonObject body, IEnumerable<(string Key, string Value)> meta)
+    {
+        var proxy = body["Connect"]?["SidecarService"] ?? body;
+        foreach (var (key, value) in meta)
+        {
+            (proxy["Meta"] ??= new JsonObject())[key] = value;
+        }
+    }
+
+    private static string CheckName(ServiceOptions service) => service switch
+    {
+        { HttpCheck: not null } => "App passes its HTTP check",
+        { IsCallerOnly: true } => "Sidecar is ready",
+        _ => "App accepts connections",
+    };
 
     private static JsonObject Check(string id, string name, string status) => new()
     {

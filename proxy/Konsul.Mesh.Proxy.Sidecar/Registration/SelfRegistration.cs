@@ -62,6 +62,12 @@ internal sealed class SelfRegistration(
 
     public OptionSpelling Spelling { get; init; } = OptionSpelling.Flags;
 
+    /// <summary>The name of the user to which the sidecar is tied; null for none.</summary>
+    public string? AppUser { get; init; }
+
+    /// <summary>Where the proxy serves its metrics; null if nowhere.</summary>
+    public IPEndPoint? MetricsAddress { get; init; }
+
     /// <summary>Completes at the first successful registration.</summary>
     public Task Registered => _registered.Task;
 
@@ -72,6 +78,13 @@ internal sealed class SelfRegistration(
     public string? Rejection { get; private set; }
 
     public bool IsDeregistered { get; private set; }
+
+    private string HealthyOutput => _service switch
+    {
+        { Gateway: not null } => "The gateway is ready.",
+        { IsCallerOnly: true } => "The sidecar is ready.",
+        _ => "The app accepts connections.",
+    };
 
     private bool IsHoldingOff => api.Discovery?.Pacer.HoldOff > TimeSpan.Zero;
 
@@ -145,7 +158,7 @@ internal sealed class SelfRegistration(
         var unavailability = Unavailability();
         var problem = unavailability ?? address.Problem ?? (_service.Gateway is null ? await Probe(_service.Port, time, cancellation) : null);
         var status = problem is null ? "passing" : "critical";
-        var output = problem ?? (_service.Gateway is null ? "The app accepts connections." : "The gateway is ready.");
+        var output = problem ?? HealthyOutput;
 
         // Before the calls too, so that keepalives never vouch for health that a stalled request is about to withdraw.
         UpdateKeepalive();
@@ -185,6 +198,7 @@ internal sealed class SelfRegistration(
         _isStale = false;
         _reportedAt = time.GetTimestamp();
         var body = RegistrationBody.Create(_service, id, address.Current, _inboundPort, status);
+        RegistrationBody.AddProxyMeta(body, ProxyMetadata());
         var result = await api.RegisterAsync(body, _version, cancellation);
         if (!result.IsSuccess)
         {
@@ -199,6 +213,16 @@ internal sealed class SelfRegistration(
         Succeeded(status);
         OnRegistered(result.Node);
         _registered.TrySetResult();
+    }
+
+    private IEnumerable<(string Key, string Value)> ProxyMetadata()
+    {
+        if (AppUser is not null)
+            yield return (ProxyMeta.AppUserKey, AppUser);
+        if (_service.IsCallerOnly)
+            yield return (ProxyMeta.CallerOnlyKey, "true");
+        if (MetricsAddress is not null && ListenAddress.AsDialed(MetricsAddress, address.Current) is { } target)
+            yield return (ProxyMeta.MetricsAddressKey, target);
     }
 
     private async Task HeartbeatAsync(string status, string output, CancellationToken cancellation)

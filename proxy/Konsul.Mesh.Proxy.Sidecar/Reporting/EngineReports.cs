@@ -7,6 +7,8 @@ internal sealed class EngineReports(ProxyEngine engine) : ITapSource
 {
     public ProxyStatus Status(string version, DateTimeOffset now) => ReportMapping.Status(engine, version, now);
 
+    public RateLimitsReport DescribeRateLimits() => ReportMapping.ToWire(engine.RateLimits.Describe());
+
     public TrafficInterval Collect() => ReportMapping.ToWire(engine.CollectTraffic());
 
     public void CountOverdueCalls() => engine.CountOverdueCalls();

@@ -7,6 +7,8 @@ internal interface IReportSource
 {
     ProxyStatus Status(string version, DateTimeOffset now);
 
+    RateLimitsReport DescribeRateLimits() => new() { Redis = "none" };
+
     /// <summary>The traffic since the last call.</summary>
     TrafficInterval Collect();
 

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
+using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Proxy.Core.Traffic;
 using Konsul.Mesh.Telemetry.Conditions;
 using Konsul.Mesh.Telemetry.Families;
@@ -38,6 +39,9 @@ internal static class ReportMapping
         IncludesBreakdowns = true,
         IncludesOutcomes = true,
     };
+
+    public static RateLimitsReport ToWire(LimitsDescription limits) =>
+        new() { Redis = limits.Redis, RedisMs = limits.RedisMilliseconds, Limits = { limits.Limits.Select(ToWire) } };
 
     public static TapEvent ToWire(TapRecord record)
     {
@@ -78,6 +82,23 @@ internal static class ReportMapping
         MinStatus = tap.MinStatus,
         MaxPerSecond = tap.MaxPerSecond,
         IncludesHeaders = tap.Headers,
+    };
+
+    private static LimitReport ToWire(LimitDescription limit) => new()
+    {
+        Service = limit.Service,
+        Name = limit.Limit,
+        Mode = limit.Mode,
+        PerSecond = limit.PerSecond,
+        Burst = limit.Burst,
+        Instances = limit.Instances,
+        Keys = limit.Keys,
+        Allowed = limit.Allowed,
+        Limited = limit.Limited,
+        Delayed = limit.Delayed,
+        Over = limit.Over,
+        Fallbacks = limit.Fallbacks,
+        Top = { limit.Top.Select(top => new LimitedKeyReport { Key = { top.Key }, Refused = top.Refused }) },
     };
 
     private static EdgeReport ToWire(EdgeKey key, EdgeStats stats) => new(Counts(stats))

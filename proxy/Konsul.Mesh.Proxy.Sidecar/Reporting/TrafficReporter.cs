@@ -42,6 +42,7 @@ internal sealed class TrafficReporter : IAsyncDisposable
     private volatile Task _stream = Task.CompletedTask;
     private TaskCompletionSource _targetChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile TaskCompletionSource _keepaliveDue = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile TaskCompletionSource _limitsDue = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task? _stopping;
     private int _failures;
     private TimeSpan _interval = DefaultInterval;
@@ -231,6 +232,11 @@ internal sealed class TrafficReporter : IAsyncDisposable
                 Taps?.UseTaps(taps.Taps);
             }
 
+            if (control.DescribeRateLimits)
+            {
+                _limitsDue.TrySetResult();
+            }
+
             if (control.Keepalive is { } ack && target == _target())
             {
                 _keepalive.Acknowledge(ack);
@@ -294,14 +300,20 @@ internal sealed class TrafficReporter : IAsyncDisposable
                 report.Keepalive = Keepalive();
             }
 
-            if (report.Taps.Count > 0 || report.Keepalive is not null)
+            if (_limitsDue.Task.IsCompleted)
+            {
+                _limitsDue = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                report.RateLimits = _source?.DescribeRateLimits();
+            }
+
+            if (report.Taps.Count > 0 || report.Keepalive is not null || report.RateLimits is not null)
             {
                 await reports.WriteAsync(report, cancellation);
                 continue;
             }
 
             tapped = tapped.IsCompleted ? Taps?.WaitForTapAsync(cancellation) ?? due : tapped;
-            await await Task.WhenAny(added, tapped, due, _keepaliveDue.Task);
+            await await Task.WhenAny(added, tapped, due, _keepaliveDue.Task, _limitsDue.Task);
         }
     }
 

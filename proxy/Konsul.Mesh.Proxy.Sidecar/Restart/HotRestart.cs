@@ -12,10 +12,11 @@ namespace Konsul.Mesh.Proxy.Sidecar.Restart;
 /// </summary>
 /// <param name="path">The path of the Unix socket; null disables hot restart.</param>
 [SuppressMessage("Interoperability", "CA1416", Justification = "The path is null outside Linux, where its option is rejected.")]
-internal sealed class HotRestart(string? path, bool hasHealthPort, TimeProvider time, ILogger log) : IDisposable
+internal sealed class HotRestart(string? path, bool hasHealthPort, bool hasPrivateAgentPort, TimeProvider time, ILogger log) : IDisposable
 {
     private const string Admin = "admin";
     private const string Agent = "agent";
+    private const string PrivateAgent = "private-agent";
     private const string Health = "health";
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
@@ -28,6 +29,9 @@ internal sealed class HotRestart(string? path, bool hasHealthPort, TimeProvider 
     public InheritableListener AdminPort { get; } = new();
 
     public InheritableListener AgentPort { get; } = new();
+
+    /// <summary>The agent API on the private address of the app's user.</summary>
+    public InheritableListener PrivateAgentPort { get; } = new();
 
     public InheritableListener HealthPort { get; } = new();
 
@@ -58,6 +62,11 @@ internal sealed class HotRestart(string? path, bool hasHealthPort, TimeProvider 
         log.LogInformation("Hot restart: taking over from the process at {Path}, which serves until this one is ready.", path);
         Inherit(AdminPort, Admin);
         Inherit(AgentPort, Agent);
+        if (hasPrivateAgentPort)
+        {
+            Inherit(PrivateAgentPort, PrivateAgent);
+        }
+
         if (hasHealthPort)
         {
             Inherit(HealthPort, Health);
@@ -97,6 +106,7 @@ internal sealed class HotRestart(string? path, bool hasHealthPort, TimeProvider 
         IsReplaced = true;
         AdminPort.StopAccepting();
         AgentPort.StopAccepting();
+        PrivateAgentPort.StopAccepting();
         HealthPort.StopAccepting();
     }
 
@@ -134,6 +144,11 @@ internal sealed class HotRestart(string? path, bool hasHealthPort, TimeProvider 
             [Admin] = AdminPort.Socket!,
             [Agent] = AgentPort.Socket!,
         };
+        if (PrivateAgentPort.Socket is { } privateAgent)
+        {
+            sockets[PrivateAgent] = privateAgent;
+        }
+
         if (HealthPort.Socket is { } health)
         {
             sockets[Health] = health;

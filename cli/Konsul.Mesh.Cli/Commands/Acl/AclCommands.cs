@@ -2,11 +2,16 @@ using System.CommandLine;
 using System.Text.Json.Nodes;
 using Konsul.Mesh.Cli.Api;
 using Konsul.Mesh.Cli.Output;
+using Konsul.Mesh.Contracts;
+using Konsul.Mesh.Contracts.Proxies;
+using Konsul.Mesh.Contracts.Routes;
 
 namespace Konsul.Mesh.Cli.Commands.Acl;
 
 internal static class AclCommands
 {
+    private const int ListedProxies = 5;
+
     private static readonly Option<string?> Secret = new("--secret")
     {
         Description = "Secret ID of the bootstrap token [default: random]",
@@ -36,7 +41,8 @@ internal static class AclCommands
             AclField.Text("--accessor", "AccessorID", "Accessor ID of the token (create only)"),
             AclField.Text("--secret", "SecretID", "Secret ID of the token (create only)"),
             AclField.Flag("--local", "Local", "Make the token valid in this datacenter only"),
-        ]);
+        ])
+    { FindDeletionWarning = DescribeProxiesWithTokenAsync };
 
     public static AclResourceCommands Policy { get; } = new(
         "policy", "policies", "Manage ACL policies", "ID", ["Name", "ID", "Description"],
@@ -91,6 +97,28 @@ internal static class AclCommands
         AuthMethod.Create(environment),
         BindingRule.Create(environment),
     };
+
+    private static async Task<string?> DescribeProxiesWithTokenAsync(Invocation run, string accessor)
+    {
+        IReadOnlyList<ProxyConnection> proxies;
+        try
+        {
+            var response = await run.Api.GetAsync($"{ProxyRoutes.List.Path}?ns=*", run.Cancellation);
+            proxies = response.IsFound ? response.Read(MeshJson.Default.IReadOnlyListProxyConnection) : [];
+        }
+        catch (CliException)
+        {
+            // A leaked token must be deleted regardless.
+            return null;
+        }
+
+        var users = proxies.Where(proxy => proxy.TokenAccessor == accessor).Select(proxy => $"{proxy.ProxyId} on {proxy.Node}").ToList();
+        var more = users.Count > ListedProxies ? $" and {users.Count - ListedProxies} more" : "";
+        return users.Count == 0
+            ? null
+            : "these proxies still used the token, and get no updates or certificates until they have another: "
+                + TableView.Printable(string.Join(", ", users.Take(ListedProxies))) + more;
+    }
 
     private static async Task<CommandResult> BootstrapAsync(Invocation run)
     {

@@ -20,6 +20,9 @@ internal sealed record AclResourceCommands(string Word, string Many, string Help
     /// <summary>Whether the resource can also be looked up by name.</summary>
     public bool HasNames { get; init; }
 
+    /// <summary>Given the ID of a resource that is about to be deleted, what the operator should know; null for nothing.</summary>
+    public Func<Invocation, string, Task<string?>> FindDeletionWarning { get; init; } = (_, _) => Task.FromResult<string?>(null);
+
     private Argument<string> Target => HasNames ? ByIdOrName : Key == "Name" ? ByName : ById;
 
     private string Noun => Word.Replace('-', ' ');
@@ -87,7 +90,13 @@ internal sealed record AclResourceCommands(string Word, string Many, string Help
     private async Task<CommandResult> DeleteAsync(Invocation run)
     {
         var id = (await FindAsync(run, run.Required(Target))).Text(Key);
+        var warning = await FindDeletionWarning(run, id);
         await run.Api.DeleteAsync(PathOf(id), run.Cancellation);
+        if (warning is not null)
+        {
+            Renderer.WriteError(run.Environment.Error, $"konsulctl: warning: {warning}\n");
+        }
+
         return new CommandResult { Data = new JsonObject { [Key] = id, ["Deleted"] = true }, Names = [id], Message = $"Deleted {id}." };
     }
 

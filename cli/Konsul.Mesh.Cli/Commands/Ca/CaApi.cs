@@ -28,8 +28,10 @@ internal static class CaApi
         return after == before ? null : after;
     }
 
-    public static CommandResult Published(string id) =>
-        Result(id, $"Published root {id}. It becomes active once servers and proxies trust it; see konsulctl ca status.");
+    public static CommandResult Published(string id) => Result(
+        id,
+        $"Published root {id}. It becomes active once servers and proxies trust it; see konsulctl ca status.\n"
+        + "Proxies learn it themselves. Renew the ca.pem of konsulctl and Prometheus from konsulctl ca roots --pem.");
 
     public static CommandResult Result(string id, string message) =>
         new() { Data = new JsonObject { ["RootID"] = id }, Names = [id], Message = message };

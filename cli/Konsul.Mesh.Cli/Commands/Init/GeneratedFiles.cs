@@ -25,9 +25,23 @@ internal sealed class GeneratedFiles
         Guard(_folder, () => PrivateFiles.CreateDirectory(_folder));
     }
 
-    /// <summary>A YAML list in which each item stays text.</summary>
-    public static string ListOf(IEnumerable<string> items) =>
-        $"[{string.Join(", ", items.Select(item => $"'{item.Replace("'", "''")}'"))}]";
+    /// <summary>A YAML scalar that stays text.</summary>
+    public static string Quoted(string text) => $"'{text.Replace("'", "''")}'";
+
+    public static string ListOf(IEnumerable<string> items) => $"[{string.Join(", ", items.Select(Quoted))}]";
+
+    /// <exception cref="CliException">The file cannot be read.</exception>
+    public static string Read(string path)
+    {
+        try
+        {
+            return File.ReadAllText(path);
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            throw new CliException(CliExit.BadFile, $"cannot read {path}: {e.Message}");
+        }
+    }
 
     public string PathOf(string name) => Path.Combine(_folder, name);
 

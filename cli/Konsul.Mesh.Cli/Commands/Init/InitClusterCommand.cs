@@ -10,10 +10,12 @@ namespace Konsul.Mesh.Cli.Commands.Init;
 /// <remarks>The files name the management token, so that no other client can bootstrap the ACLs before the operator does.</remarks>
 internal static class InitClusterCommand
 {
+    public const string ServerOptions = "server/server.yaml";
+    public const string ServerSecrets = "server/server.env";
+    public const string AdminVariables = "admin.env";
+
     private const int RaftPort = 7000;
-    private const string ServerOptions = "server/server.yaml";
-    private const string ServerSecrets = "server/server.env";
-    private const string AdminVariables = "admin.env";
+    private const int WanPort = 8302;
 
     private static readonly Argument<string[]> Hosts = new("host")
     {
@@ -21,10 +23,27 @@ internal static class InitClusterCommand
         Description = "Host name or IP address of each server",
     };
 
+    private static readonly Option<string?> Primary = new("--primary")
+    {
+        Description = "The --out-dir of the primary datacenter, which this one joins under the name in --datacenter",
+        HelpName = "DIR",
+    };
+
+    private static readonly Option<bool> MeshGateways = new("--mesh-gateways")
+    {
+        Description = "Other datacenters reach these servers through this datacenter's mesh gateways, and not directly",
+    };
+
+    private static readonly Option<string?> PrimaryGateway = new("--primary-gateway")
+    {
+        Description = "A mesh gateway of the primary, if that was set up with --mesh-gateways",
+        HelpName = "HOST:PORT",
+    };
+
     public static Command Create(CliEnvironment environment) =>
         new Command("cluster", "Write the files for a new cluster with TLS and ACLs, and the variables for its operator")
     {
-        Hosts, InitCommands.OutDir,
+        Hosts, Primary, MeshGateways, PrimaryGateway, InitCommands.OutDir,
     }.Runs(environment, run => Task.FromResult(Write(run)));
 
     private static CommandResult Write(Invocation run)
@@ -33,9 +52,11 @@ internal static class InitClusterCommand
         var datacenter = run.Settings.Datacenter ?? "dc1";
         if (Names.CheckName(datacenter) is { } reason)
             throw new CliException(CliExit.Usage, $"--datacenter {reason}");
+        var primary = run.Value(Primary) is { } folder ? PrimaryFolder.Read(folder) : null;
+        var wildcard = hosts.Any(IsIPv6) ? "::" : "0.0.0.0";
+        var federation = FederationOptions(run, primary, wildcard);
         var files = new GeneratedFiles(run, ServerOptions, ServerSecrets, AdminVariables);
         var managementToken = Guid.NewGuid();
-        var wildcard = hosts.Any(IsIPv6) ? "::" : "0.0.0.0";
 
         // A lone server that is told to join a host name waits for further servers under that name.
         var peers = hosts.Length == 1 ? [] : hosts.Select(host => WithPort(host, RaftPort));
@@ -53,19 +74,54 @@ internal static class InitClusterCommand
             dns_addr: 127.0.0.1:8600
             grpc_addr: '{WithPort(wildcard, InitCommands.GrpcPort)}'
             raft_addr: '{WithPort(wildcard, RaftPort)}'
+            {string.Join('\n', federation)}
             """);
-        files.WriteSecret(ServerSecrets, $"""
+
+        // A secondary gets its tokens and its roots from the primary.
+        files.WriteSecret(ServerSecrets, primary?.JoinTokenLine ?? $"""
             KONSUL_JOIN_TOKEN={RandomNumberGenerator.GetHexString(64, lowercase: true)}
             KONSUL_INITIAL_MANAGEMENT_TOKEN={managementToken}
             """);
 
         var addresses = string.Join(',', hosts.Select(host => $"https://{WithPort(host, InitCommands.GrpcPort)}"));
+        var roots = Path.Combine(run.Value(Primary) ?? files.PathOf(""), "ca.pem");
         files.WriteSecret(AdminVariables, $"""
             export KONSUL_ADDRESS={ShellWord.Of(addresses)}
-            export KONSUL_CACERT={ShellWord.Of(Path.GetFullPath(files.PathOf("ca.pem")))}
-            export KONSUL_TOKEN={managementToken}
+            export KONSUL_CACERT={ShellWord.Of(Path.GetFullPath(roots))}
+            {primary?.AdminTokenLine ?? $"export KONSUL_TOKEN={managementToken}"}
             """);
         return files.ToResult();
+    }
+
+    /// <returns>Lines of YAML.</returns>
+    private static List<string> FederationOptions(Invocation run, PrimaryFolder? primary, string wildcard)
+    {
+        var gateway = run.Value(PrimaryGateway);
+        if (FindFederationMistake(run, primary, gateway) is { } mistake)
+            throw new CliException(CliExit.Usage, TableView.Printable(mistake));
+
+        List<string> options = run.Value(MeshGateways) ? [$"wan_addr: '{WithPort(wildcard, WanPort)}'"] : [];
+        if (primary is not null)
+        {
+            var addresses = gateway is null ? primary.Hosts.Select(host => WithPort(host, InitCommands.GrpcPort)) : [gateway];
+            options.Add($"primary_datacenter: {GeneratedFiles.Quoted(primary.Datacenter)}");
+            options.Add($"retry_join_wan: {GeneratedFiles.ListOf(addresses)}");
+        }
+
+        return options;
+    }
+
+    private static string? FindFederationMistake(Invocation run, PrimaryFolder? primary, string? gateway)
+    {
+        if (primary is null)
+            return gateway is null ? null : "--primary-gateway requires --primary";
+        if (run.Settings.Datacenter is not { } name || name.Equals(primary.Datacenter, StringComparison.OrdinalIgnoreCase))
+            return $"--primary requires --datacenter, with another name than {primary.Datacenter}";
+        if (gateway is null)
+            return primary.UsesGateways ? $"{primary.Datacenter} is reached through its mesh gateways; name one with --primary-gateway" : null;
+        if (!primary.UsesGateways)
+            return $"--primary-gateway requires \"wan_addr: 0.0.0.0:{WanPort}\" in the primary's server.yaml; add it, and restart its servers";
+        return InitCommands.IsAddress(gateway, needsPort: true) ? null : $"--primary-gateway must be HOST:PORT, got \"{gateway}\"";
     }
 
     private static string[] ReadHosts(Invocation run)

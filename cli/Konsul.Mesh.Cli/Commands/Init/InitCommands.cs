@@ -15,9 +15,19 @@ internal static class InitCommands
         Required = true,
     };
 
-    public static Command Create(CliEnvironment environment) => new("init", "Write the configuration of servers and sidecars on VMs")
+    public static Command Create(CliEnvironment environment) => new("init", "Write the configuration of the mesh's programs on VMs")
     {
         InitClusterCommand.Create(environment),
         InitSidecarCommand.Create(environment),
+        InitGatewayCommand.Create(environment),
+        InitPrometheusCommand.Create(environment),
+        InitTokenCommand.Create(environment),
     };
+
+    /// <summary>Whether the text is HOST:PORT, with brackets around an IPv6 address.</summary>
+    public static bool IsAddress(string text, bool needsPort) =>
+        text.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_' or ':' or '[' or ']')
+        && Uri.TryCreate($"tcp://{text}", UriKind.Absolute, out var address)
+        && address.Host.Length > 0
+        && (address.Port > 0 || (!needsPort && address.Port < 0));
 }

@@ -1,9 +1,6 @@
 using System.CommandLine;
 using System.Net;
-using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Konsul.Mesh.Cli.Api;
-using Konsul.Mesh.Cli.Commands.Ca;
 using Konsul.Mesh.Cli.Output;
 using Konsul.Mesh.Model;
 
@@ -17,11 +14,19 @@ internal static partial class InitSidecarCommand
 
     private static readonly Argument<string> Service = new("service") { Description = "[NAMESPACE/]NAME of the app in the mesh" };
 
-    private static readonly Option<int> Port = new("--service-port")
+    private static readonly Option<int?> Port = new("--service-port") { Description = "Local port of the app", HelpName = "PORT" };
+
+    private static readonly Option<bool> NoPort = new("--no-port") { Description = "The app listens on no port, and only calls others" };
+
+    private static readonly Option<string?> AppUser = new("--app-user")
     {
-        Description = "Local port of the app",
-        HelpName = "PORT",
-        Required = true,
+        Description = "Unix user of the app, who alone may then call through the sidecar",
+        HelpName = "USER",
+    };
+
+    private static readonly Option<bool> TrustHost = new("--trust-host")
+    {
+        Description = "Instead let every program on the app's host call as this service",
     };
 
     private static readonly Option<string[]> Upstreams = new("--upstream")
@@ -33,53 +38,40 @@ internal static partial class InitSidecarCommand
     public static Command Create(CliEnvironment environment) =>
         new Command("sidecar", "Create a token for a service, and write the files for its sidecar")
     {
-        Service, Port, Upstreams, InitCommands.OutDir,
+        Service, Port, NoPort, AppUser, TrustHost, Upstreams, InitCommands.OutDir,
     }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var upstreams = run.Value(Upstreams) ?? [];
-        if (FindMistake(run, upstreams) is { } mistake)
+        if ((FindMistake(run, upstreams) ?? MeshAccess.FindMistake(run.Settings) ?? FindMistakenUser(run)) is { } mistake)
             throw new CliException(CliExit.Usage, TableView.Printable(mistake));
-        var service = QualifiedName.Resolve(run.Settings.Namespace ?? Names.DefaultNamespace, run.Required(Service));
-        var name = QualifiedName.NameOf(service);
-        var (options, secrets) = ($"sidecar-{name}.yaml", $"sidecar-{name}.env");
-        var files = new GeneratedFiles(run, options, secrets);
-
-        // Tokens and roots belong to no namespace.
-        using var api = new HttpApi(run.Settings.Addresses, run.Settings with { Namespace = null }, run.Environment);
-        var roots = (await api.GetAsync(CaRootsCommand.Path, run.Cancellation)).Object();
-        var request = new JsonObject
-        {
-            ["Description"] = $"The sidecars of {service}",
-            ["ServiceIdentities"] = new JsonArray(new JsonObject { ["ServiceName"] = service }),
-        };
-        var token = (await api.PutAsync("/v1/acl/token", request, run.Cancellation)).Object();
-
-        var servers = run.Settings.Addresses.Select(address => $"{address.Host}:{InitCommands.GrpcPort}");
-        files.WritePublic(options, $"""
-            # /etc/konsul/{options}, read by konsul-sidecar@{name}. Every flag of "konsul-proxy sidecar" is a key here.
-            service: '{service}'
-            service_port: {run.Value(Port)}
-            upstream: {GeneratedFiles.ListOf(upstreams)}
-            server: {GeneratedFiles.ListOf(servers)}
-            ca_cert: /etc/konsul/ca.pem
-            """);
-        files.WriteSecret(secrets, $"KONSUL_TOKEN={token.Text("SecretID")}");
-        files.WritePublic("ca.pem", CaRootsCommand.PemOf(roots));
-        return files.ToResult();
+        var files = new ProxyFiles(run, "sidecar", run.Required(Service));
+        var access = await MeshAccess.CreateAsync(run, $"The sidecars of {files.Service}", [files.Service], readsCatalog: false);
+        string[] options =
+        [
+            run.Value(Port) is { } port ? $"service_port: {port}" : "# Without service_port, the service only calls others.",
+            run.Value(AppUser) is { } user
+                ? $"app_user: {GeneratedFiles.Quoted(user)}"
+                : "# Without app_user, every program on the host can call as this service.",
+            $"upstream: {GeneratedFiles.ListOf(upstreams)}",
+        ];
+        return files.Write(options, access);
     }
 
     private static string? FindMistake(Invocation run, string[] upstreams)
     {
         if (QualifiedName.Check(run.Required(Service)) is { } reason)
             return $"the service name {reason}";
-        if (!IsPort(run.Value(Port)))
+        var appPort = run.Value(Port);
+        if (appPort.HasValue == run.Value(NoPort))
+            return "give either --service-port, or --no-port for an app that only calls others";
+        if (appPort is { } given && !IsPort(given))
             return "--service-port must be from 1 to 65535";
         if (upstreams.FirstOrDefault(upstream => PortOf(upstream) is null) is { } invalid)
             return $"--upstream must be NAME:LOCAL_PORT, got \"{invalid}\"";
 
-        HashSet<int> taken = [run.Value(Port)];
+        HashSet<int?> taken = [appPort];
         foreach (var port in upstreams.Select(PortOf).OfType<int>())
         {
             if (!taken.Add(port))
@@ -88,9 +80,15 @@ internal static partial class InitSidecarCommand
                 return $"the sidecar itself listens on port {port}; give the upstream another";
         }
 
-        if (run.Settings.Namespace == "*")
-            return "a sidecar belongs to one namespace";
-        return run.Settings.Datacenter is null ? null : "a sidecar uses the servers in --address, so name those instead of --datacenter";
+        return null;
+    }
+
+    private static string? FindMistakenUser(Invocation run)
+    {
+        var user = run.Value(AppUser);
+        if (user is not null == run.Value(TrustHost))
+            return "give either --app-user with the app's Unix user, or --trust-host to let every program on its host call as this service";
+        return user is null || UserName().IsMatch(user) ? null : $"--app-user must be a user's name or ID, got \"{user}\"";
     }
 
     /// <returns>Null if the upstream is malformed.</returns>
@@ -102,4 +100,8 @@ internal static partial class InitSidecarCommand
     /// <summary>The name may have a namespace or a peer, and a datacenter may follow.</summary>
     [GeneratedRegex(@"^[A-Za-z0-9._/@-]+:(?<port>[0-9]+)(:[A-Za-z0-9_-]+)?\z")]
     private static partial Regex Upstream();
+
+    /// <summary>A directory server's users may have a domain.</summary>
+    [GeneratedRegex(@"^[\w][\w.@\\$-]*\z")]
+    private static partial Regex UserName();
 }

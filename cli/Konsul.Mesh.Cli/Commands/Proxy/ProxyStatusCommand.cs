@@ -28,7 +28,7 @@ internal static class ProxyStatusCommand
         {
             Data = new JsonArray([.. sorted.Select(item => item.Json?.DeepClone())]),
             Table = TableView.Of(
-                ["PROXY", "SERVICE", "NODE", "STATUS", "CONNECTED", "TYPES+", "LAST ERROR+", "ADMIN+"], proxies.Select(Row)),
+                ["PROXY", "SERVICE", "NODE", "STATUS", "CONNECTED", "TYPES+", "LAST ERROR+", "TOKEN+", "ADMIN+"], proxies.Select(Row)),
             Names = [.. proxies.Select(proxy => proxy.ProxyId)],
         };
     }
@@ -41,7 +41,7 @@ internal static class ProxyStatusCommand
         return
         [
             proxy.ProxyId, proxy.Service, proxy.Node, StatusOf(proxy), since, string.Join(' ', progress), string.Join("; ", errors),
-            proxy.AdminAddress,
+            proxy.TokenAccessor, proxy.AdminAddress,
         ];
     }
 

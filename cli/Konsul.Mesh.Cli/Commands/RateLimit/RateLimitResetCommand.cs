@@ -14,17 +14,24 @@ internal static class RateLimitResetCommand
         Description = "Name of the rate limit [default: all]",
     };
 
+    private static readonly Option<string[]> AdminAddresses = new("--admin-addr")
+    {
+        Description = "Address of a proxy's admin endpoint (repeatable)",
+        HelpName = "HOST:PORT",
+        DefaultValueFactory = _ => ["127.0.0.1:9090"],
+    };
+
     public static Command Create(CliEnvironment environment) =>
         new Command("reset", "Reset rate limit counters on the given proxies and in Redis")
         {
-            Service, Limit, RateLimitsClient.AdminAddresses,
+            Service, Limit, AdminAddresses,
         }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {
         var (service, limit) = (QualifiedName.Resolve(run.Settings.Namespace ?? "", run.Required(Service)), run.Value(Limit));
         var query = $"/ratelimits/reset?service={Uri.EscapeDataString(service)}{(limit is null ? "" : $"&limit={Uri.EscapeDataString(limit)}")}";
-        foreach (var address in run.Value(RateLimitsClient.AdminAddresses)!)
+        foreach (var address in run.Value(AdminAddresses)!)
         {
             using var admin = RateLimitsClient.Client(run, address);
             if (!(await admin.PostAsync(query, run.Cancellation)).IsFound)

@@ -9,8 +9,10 @@ namespace Konsul.Mesh.Cli.Commands.RateLimit;
 internal static class RateLimitStatusCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("status", "Show each proxy's rate limit counters and Redis status") { RateLimitsClient.AdminAddresses }
-            .Runs(environment, RunAsync);
+        new Command("status", "Show each proxy's rate limit counters and Redis status")
+        {
+            RateLimitsClient.Service, RateLimitsClient.AdminAddresses,
+        }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {

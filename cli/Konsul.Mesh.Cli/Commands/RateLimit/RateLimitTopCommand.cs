@@ -10,8 +10,10 @@ namespace Konsul.Mesh.Cli.Commands.RateLimit;
 internal static class RateLimitTopCommand
 {
     public static Command Create(CliEnvironment environment) =>
-        new Command("top", "Show the keys that are currently rate limited the most") { RateLimitsClient.AdminAddresses }
-            .Runs(environment, RunAsync);
+        new Command("top", "Show the keys that are currently rate limited the most")
+        {
+            RateLimitsClient.Service, RateLimitsClient.AdminAddresses,
+        }.Runs(environment, RunAsync);
 
     private static async Task<CommandResult> RunAsync(Invocation run)
     {

@@ -15,6 +15,7 @@ internal sealed class ServiceChecks(MeshFacts facts, Func<string, bool> includes
 
     private readonly ProxyFindings _proxies = new(facts);
     private readonly PathFindings _paths = new(facts);
+    private readonly HostFindings _hosts = new(facts);
 
     private Dictionary<string, ServiceInstance[]> Proxies => field ??= facts.View.Catalog.AllInstances.Where(facts.IsProxy)
         .GroupBy(MeshFacts.ServiceOf).Where(g => includes(g.Key)).ToDictionary(g => g.Key, g => g.ToArray());
@@ -39,7 +40,12 @@ internal sealed class ServiceChecks(MeshFacts facts, Func<string, bool> includes
     public IEnumerable<Finding> Settings() => Each(proxies =>
     {
         var hasRedisFinding = _proxies.UnreachableRedis(proxies).Concat(RedisSetup(proxies)).Any();
-        return _proxies.Unusable(proxies, e => e.Kind != SettingError.Redis || !hasRedisFinding);
+        return
+        [
+            .. _proxies.Unusable(proxies, e => e.Kind != SettingError.Redis || !hasRedisFinding),
+            .. _hosts.SharedUsers(proxies),
+            .. _hosts.PortsOfApps(proxies),
+        ];
     });
 
     public IEnumerable<Finding> Certificates(TimeSpan leafTtl) =>

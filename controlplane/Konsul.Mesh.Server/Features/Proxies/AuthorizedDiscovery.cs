@@ -38,6 +38,7 @@ internal sealed class AuthorizedDiscovery(DiscoveryService inner, CallerIdentity
         (AclCaller Token, ReadAccess? Reads)? known = null;
         var visibility = new EndpointVisibility(caller.Access.Topics, CurrentAccess)
         {
+            TokenAccessor = caller.Access.Caller.AccessorId,
             ReadsEntry = (kind, name) => ConfigPermissions.Sees(caller.Access, kind, name),
         };
         await inner.ServeAsync(new Replayed(first, requestStream), responseStream, context, visibility);

@@ -31,6 +31,8 @@ internal static class ConnectedProxyResponse
         Version = DisplayText.Of(proxy.Version),
         Features = proxy.Features,
         AdminAddress = DisplayText.Of(proxy.AdminAddress),
+        MetricsAddress = DisplayText.Of(proxy.MetricsAddress),
+        TokenAccessor = proxy.TokenAccessor,
         ConnectedSince = proxy.ConnectedSince,
         SyncedIndex = proxy.SyncedIndex,
         UnreadableServices = [.. proxy.UnreadableServices],

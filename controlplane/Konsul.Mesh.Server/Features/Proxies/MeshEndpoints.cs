@@ -1,10 +1,8 @@
-using System.Text;
 using Konsul.Mesh.Api.Http;
 using Konsul.Mesh.Api.Replication;
 using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Proxies;
 using Konsul.Mesh.Contracts.Routes;
-using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
 
@@ -13,11 +11,8 @@ namespace Konsul.Mesh.Server.Features.Proxies;
 /// <summary>
 /// <c>/v1/mesh/proxies</c>: connected proxies and their sync status. <c>?proxy=ID</c> selects one and adds its expected resource versions.
 /// </summary>
-/// <param name="queryPeers">Fetches the list from every reachable peer, given a proxy ID or empty for all.</param>
-internal sealed class MeshEndpoints(
-    ReplicatedState state,
-    DiscoveryService discovery,
-    Func<ReadOnlyMemory<byte>, CancellationToken, Task<IReadOnlyList<ReadOnlyMemory<byte>>>> queryPeers)
+/// <param name="listConnected">Lists the proxies of every reachable server, given a proxy ID or empty for all.</param>
+internal sealed class MeshEndpoints(ReplicatedState state, Func<string, CancellationToken, Task<List<ProxyConnection>>> listConnected)
     : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
@@ -32,12 +27,13 @@ internal sealed class MeshEndpoints(
             context.SetReadHeaders(state.View.Index);
         }
 
-        var peerLists = await queryPeers(Encoding.UTF8.GetBytes(only), context.Aborted);
-        var all = ConnectedProxyResponse.Of(discovery, only).Concat(peerLists.SelectMany(ConnectedProxyResponse.FromJson)).ToList();
+        var all = await listConnected(only, context.Aborted);
+        var seesTokens = context.Access.Allows(AclResource.Acl, AclAccess.Read, "");
         var proxies = all
             .Where(proxy => IsListed(context, proxy))
             .Where(proxy => Sees(context, proxy, withVersions: only.Length > 0))
             .Select(proxy => proxy with { UnreadableServices = [.. proxy.UnreadableServices.Select(name => Shown(context, name))] })
+            .Select(proxy => seesTokens ? proxy : proxy with { TokenAccessor = "" })
             .OrderBy(proxy => proxy.ProxyId, StringComparer.Ordinal)
             .ToList();
 

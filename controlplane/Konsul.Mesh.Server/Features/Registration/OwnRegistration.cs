@@ -70,6 +70,15 @@ internal static class OwnRegistration
         [
             new KeyValuePair<string, string>("raft_version", "3"), new("serf_protocol_current", "2"), new("serf_protocol_max", "5"), new("serf_protocol_min", "1"),
             .. AnnouncedFeatures.ToMeta(identity.Version),
-            .. identity.WanPort > 0 ? [new(Names.WanPortKey, $"{identity.WanPort}")] : (KeyValuePair<string, string>[])[],
+            .. WanMeta(identity),
         ]);
+
+    private static IEnumerable<KeyValuePair<string, string>> WanMeta(ServerIdentity identity)
+    {
+        if (identity.WanPort == 0)
+            yield break;
+        yield return new(Names.WanPortKey, $"{identity.WanPort}");
+        if (identity.WanHost is { } host && host != identity.Address)
+            yield return new(Names.WanHostKey, host);
+    }
 }

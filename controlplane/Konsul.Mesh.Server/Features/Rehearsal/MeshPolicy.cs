@@ -25,6 +25,10 @@ internal sealed class MeshPolicy(StateView view, bool defaultAllow)
         ? known
         : _policies[destination] = SidecarPolicy.Compile(destination, Resource(destination));
 
+    /// <summary>Whether any request of the source can pass.</summary>
+    public bool MayAllow(string source, string destination) =>
+        CallPrediction.Of(For(destination).Decide(source), PartialRequest.Any).Verdict != false;
+
     public bool DeniesPassthrough(string source) => EgressPolicy.DeniesPassthrough(view.Config, source);
 
     /// <summary>The routes of the source's transparent proxies, with cluster names that lack the datacenter.</summary>

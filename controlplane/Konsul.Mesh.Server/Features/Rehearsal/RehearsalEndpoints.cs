@@ -6,6 +6,8 @@ using Konsul.Mesh.Contracts;
 using Konsul.Mesh.Contracts.Rehearsal;
 using Konsul.Mesh.Contracts.Routes;
 using Konsul.Mesh.Contracts.Traffic;
+using Konsul.Mesh.Discovery;
+using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Discovery.Translation;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Acl;
@@ -20,7 +22,7 @@ namespace Konsul.Mesh.Server.Features.Rehearsal;
 
 /// <summary><c>/v1/mesh/intentions/*</c>: rehearses and suggests intentions from observed traffic. Writes nothing.</summary>
 internal sealed class RehearsalEndpoints(
-    BlockingQueries queries, TrafficStore traffic, ApiSettings settings, ClusterSecurity security) : IEndpoints
+    BlockingQueries queries, TrafficStore traffic, ApiSettings settings, ClusterSecurity security, DiscoveryService discovery) : IEndpoints
 {
     public IEnumerable<ApiRoute> Routes =>
     [
@@ -51,6 +53,11 @@ internal sealed class RehearsalEndpoints(
         window = WithGaps(window, context, ReachesHidden(context, proposal), unjudged);
         notes.AddRange(proposal.Delete.Where(d => view.Config.Find(ServiceIntentions.KindWord, d) is null)
             .Select(d => $"{d} has no intentions to delete."));
+        notes.AddRange(
+            from callers in DeclaredUpstreams.WithoutCalls(view, new UpstreamResolver(view, discovery.Options), observed, context.Sees)
+            from caller in callers
+            where before.MayAllow(caller, callers.Key) && !after.MayAllow(caller, callers.Key)
+            select $"{caller} => {callers.Key} had no calls, but is a declared upstream, and would be denied.");
         notes.AddRange(observed.Plaintext.Where(comparison.Affects).Select(Observation.PlaintextNote));
 
         var total = observed.Calls.Values.Append(observed.Passthrough).Sum(d => d.Sum(c => c.Allowed + c.Denied));
@@ -79,8 +86,10 @@ internal sealed class RehearsalEndpoints(
         var observed = new Observation([.. calls.Select(Suggestion.AsAttempted)], view, context.Access);
         var identities = only is null ? [] : new ServiceAliases(view).Behind(only, context.Sees);
         var policy = new MeshPolicy(view, security.AllowsCallsByDefault);
-        var suggestion = new Suggestion(policy, observed);
-        foreach (var destination in observed.Calls.Keys.Where(IsRequested))
+        var declared = DeclaredUpstreams.WithoutCalls(view, new UpstreamResolver(view, discovery.Options), observed, context.Sees);
+        var suggestion = new Suggestion(policy, observed, declared);
+        var destinations = observed.Calls.Keys.Union(declared.Select(callers => callers.Key)).Order(StringComparer.Ordinal);
+        foreach (var destination in destinations.Where(IsRequested))
             suggestion.Add(destination, l7);
         foreach (var (source, service) in traffic.Undelivered(window.From))
         {

@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Authorization;
+using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Chains;
 using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Model.ConfigEntries.Parts;
@@ -13,7 +14,8 @@ namespace Konsul.Mesh.Server.Features.Rehearsal;
 /// The smallest entries under which the calls that succeed now also succeed with default deny. An entry replaces its destination's, so it
 /// keeps every deny, permission and JWT requirement: it never allows a call that is denied now.
 /// </summary>
-internal sealed class Suggestion(MeshPolicy current, Observation observed)
+/// <param name="declared">By destination, the sources that have it as an upstream but did not call it. They stay allowed.</param>
+internal sealed class Suggestion(MeshPolicy current, Observation observed, ILookup<string, string> declared)
 {
     private readonly MeshPolicy _defaultDeny = new(current.View, defaultAllow: false);
 
@@ -42,7 +44,7 @@ internal sealed class Suggestion(MeshPolicy current, Observation observed)
             Notes.Add($"{failed}. They count as observed.");
     }
 
-    /// <param name="destination">One with observed calls.</param>
+    /// <param name="destination">One with observed calls or declared callers.</param>
     /// <param name="l7">Whether to allow only the observed methods and paths.</param>
     /// <param name="usePatterns">Whether paths may be regular expressions.</param>
     public void Add(string destination, bool l7, bool usePatterns = true)
@@ -75,6 +77,10 @@ internal sealed class Suggestion(MeshPolicy current, Observation observed)
         }
     }
 
+    private static ObservedCall AnyRequest(string source, string destination) => new(
+        source, destination, ServiceProtocol.Http, Method: "", Path: "", IsPrefix: true, Allowed: 1, Denied: 0,
+        FirstSeen: default, LastSeen: default, ReportedByDestination: false);
+
     private static string? Problem(byte[] json)
     {
         try
@@ -100,17 +106,26 @@ internal sealed class Suggestion(MeshPolicy current, Observation observed)
         var sources = entry.Sources.Where(s => s.Action != "allow" || (entry.Jwt is not null && wildcards.Count > 0))
             .ToDictionary(s => s.Key());
         var used = new HashSet<string>();
-        foreach (var edge in observed.Calls[destination].GroupBy(c => c.Source).OrderBy(s => s.Key, StringComparer.Ordinal))
+        var calledBy = observed.Calls.GetValueOrDefault(destination, []).GroupBy(c => c.Source);
+        foreach (var edge in calledBy.OrderBy(s => s.Key, StringComparer.Ordinal))
         {
             var calls = edge.ToLookup(c => Predict(current, c).Verdict ?? c.Allowed > 0);
             if (calls[false].Sum(c => c.Allowed + c.Denied) is > 0 and var denied)
                 Skipped.Add((edge.Key, destination, $"{denied} of {edge.Sum(c => c.Allowed + c.Denied)} observed calls are denied now"));
-            if (!calls.Contains(true))
+            if (calls.Contains(true))
+                Allow([.. calls[true]], l7);
+        }
+
+        foreach (var caller in declared[destination])
+        {
+            if (!current.MayAllow(caller, destination))
+            {
+                Skipped.Add((caller, destination, "it is a declared upstream that had no calls, and is denied now"));
                 continue;
-            var decisive = intentions.FirstOrDefault(i => i.Matches(edge.Key, destination));
-            used.Add(decisive?.DestinationName == destination ? decisive.SourceName : "");
-            if (SourceOf(entry, decisive, [.. calls[true]], l7, usePatterns) is { } source)
-                sources[source.Key()] = source;
+            }
+
+            _excess.Add($"{caller} => {destination} had no calls, but stays allowed because it is a declared upstream.");
+            Allow([AnyRequest(caller, destination)], narrows: false);
         }
 
         foreach (var source in sources.Count > 0 ? entry.Sources : [])
@@ -125,6 +140,14 @@ internal sealed class Suggestion(MeshPolicy current, Observation observed)
         }
 
         return entry with { Sources = [.. sources.Values] };
+
+        void Allow(List<ObservedCall> calls, bool narrows)
+        {
+            var decisive = intentions.FirstOrDefault(i => i.Matches(calls[0].Source, destination));
+            used.Add(decisive?.DestinationName == destination ? decisive.SourceName : "");
+            if (SourceOf(entry, decisive, calls, narrows, usePatterns) is { } source)
+                sources[source.Key()] = source;
+        }
     }
 
     /// <summary>The source that allows one service's calls; null if the intention that decides now remains and suffices.</summary>

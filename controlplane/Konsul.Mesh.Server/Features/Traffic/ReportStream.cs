@@ -19,6 +19,8 @@ internal sealed class ReportStream(string node, string proxyId, string service, 
     private ulong _acknowledged;
     private TapSet? _taps;
     private KeepaliveAck? _keepalive;
+    private bool _asksForRateLimits;
+    private RateLimitsReport? _rateLimits;
 
     public string Node => node;
 
@@ -28,6 +30,20 @@ internal sealed class ReportStream(string node, string proxyId, string service, 
 
     /// <summary>False if the proxy reports no traffic.</summary>
     public bool AcceptsTaps { get; init; } = true;
+
+    /// <summary>The answer to the last <see cref="AskForRateLimits"/>; null until it arrives.</summary>
+    public RateLimitsReport? RateLimits
+    {
+        get => Volatile.Read(ref _rateLimits);
+        set => Volatile.Write(ref _rateLimits, value);
+    }
+
+    public void AskForRateLimits()
+    {
+        RateLimits = null;
+        Volatile.Write(ref _asksForRateLimits, true);
+        Wake();
+    }
 
     public void Reauthorize()
     {
@@ -72,6 +88,7 @@ internal sealed class ReportStream(string node, string proxyId, string service, 
             Acknowledged = Volatile.Read(ref _acknowledged),
             Taps = Interlocked.Exchange(ref _taps, null),
             Keepalive = Interlocked.Exchange(ref _keepalive, null),
+            DescribeRateLimits = Interlocked.Exchange(ref _asksForRateLimits, false),
         };
     }
 }

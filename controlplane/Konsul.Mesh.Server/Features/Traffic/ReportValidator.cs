@@ -19,6 +19,7 @@ internal static class ReportValidator
     private const int MaxRows = 1000 + (3 * MaxEdges);
 
     private const ulong MaxBytes = 1UL << 48;
+    private const int MaxRateLimitBytes = 64 << 10;
     private const uint MaxSpanMs = 86_400_000;
 
     /// <param name="interval">As received.</param>
@@ -89,6 +90,21 @@ internal static class ReportValidator
             LatencyUs = redis.LatencyUs,
         },
     };
+
+    /// <summary>Keeps as many limits as fit, and none with a number that JSON cannot hold.</summary>
+    public static RateLimitsReport Limit(RateLimitsReport report)
+    {
+        var room = MaxRateLimitBytes;
+        var limits = report.Limits
+            .Where(limit => double.IsFinite(limit.PerSecond) && double.IsFinite(limit.Burst))
+            .TakeWhile(limit => (room -= 64 + limit.CalculateSize()) >= 0);
+        return new RateLimitsReport
+        {
+            Redis = report.Redis is "up" or "down" ? report.Redis : "none",
+            RedisMs = double.IsFinite(report.RedisMs) ? report.RedisMs : 0,
+            Limits = { limits },
+        };
+    }
 
     public static ReportedCondition Limit(ReportedCondition condition) => new()
     {

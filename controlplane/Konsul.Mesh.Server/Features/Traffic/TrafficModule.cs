@@ -22,6 +22,9 @@ internal sealed class TrafficModule
         Replicator = new TrafficReplicator(Store, state, time, server.Logger<TrafficReplicator>());
         Reports = new TrafficService(Store, hub, Replicator, callers, keepalives, state, time, server.Logger<TrafficService>());
         server.Map(new TrafficEndpoints(Store, state), new TapEndpoints(hub, Replicator, state, time, server.Clients.Closing));
+        var rateLimits = new RateLimitEndpoints(hub, Replicator, state, time);
+        server.Map(rateLimits);
+        server.PeerCalls.Add(PeerCallKind.PollRateLimits, rateLimits.OnPoll);
         server.PeerCalls.Add(PeerCallKind.PullTraffic, Replicator.OnPull);
         server.PeerCalls.Add(PeerCallKind.CopyTraffic, Replicator.OnCopy);
         server.PeerCalls.Add(PeerCallKind.PollTap, hub.OnPoll);

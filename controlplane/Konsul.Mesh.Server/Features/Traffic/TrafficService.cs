@@ -124,8 +124,10 @@ internal sealed class TrafficService : Wire.V1.Traffic.TrafficBase, IAsyncDispos
                 stream.Reauthorize();
                 foreach (var e in report.Taps)
                     _hub.Publish(stream, e);
+                if (report.RateLimits is { } limits)
+                    stream.RateLimits = ReportValidator.Limit(limits);
                 var cost = 64 + (report is { Status: null, Keepalive: null } ? 0 : 256)
-                    + report.Intervals.Sum(i => 256 + i.CalculateSize());
+                    + report.Intervals.Sum(i => 256 + i.CalculateSize()) + (report.RateLimits?.CalculateSize() ?? 0);
                 var entry = _store.Record(stream.Node, stream.ProxyId, stream.Service, report, isGateway ? LinkedTo(caller) : null);
                 if (report.Intervals.Count > 0)
                     unacknowledged.Enqueue((report.Intervals[^1].Sequence, entry, now));

@@ -1,98 +1,132 @@
-using Konsul.Mesh.TestKit.Network;
+using System.Text.RegularExpressions;
 using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Deployments;
 
-/// <summary>Follows the production page on separate hosts. eng/suites/production has their stand-ins for ssh, sudo and systemctl.</summary>
-public sealed class ProductionTests
+/// <summary>Follows the production page and that of the later jobs, on separate hosts with the shipped units under systemd.</summary>
+public sealed partial class ProductionTests
 {
     private const string Replacement = "spare";
-    private const string Recovery = "## If all servers are lost";
+
+    /// <summary>What the production page says that its reader has.</summary>
+    private const string Apps = """
+        $ ssh app1 useradd api && ssh app2 useradd web
+
+
+        """;
 
     /// <summary>Precedes the recovery. Within 30 s of the rotation, each sidecar has a leaf of a root that the snapshot lacks.</summary>
     private const string Disaster = """
         $ konsulctl ca rotate >/dev/null
         $ until konsulctl ca status | grep -q retiring; do sleep 1; done; sleep 32
-        $ for host in s1 s2 s3; do ssh $host 'sudo systemctl disable --quiet --now konsul-server && sudo rm -r /var/lib/konsul-server'; done
-        $ ssh app2 curl -sI http://127.0.0.1:9191/ | grep ^HTTP
+        $ for host in s1 s2 s3; do ssh $host 'systemctl disable --quiet --now konsul-server && rm -r /var/lib/konsul-server/*'; done
+        $ ssh app2 sudo -u web curl -sI http://127.0.0.1:9191/ | grep ^HTTP
         HTTP/1.1 200 OK
 
 
         """;
 
-    private static readonly string[] Machines = ["s1", "s2", "s3", "app1", "app2", Replacement];
-    private static readonly string Scripts = Path.Combine(Programs.Root, "eng", "suites", "production");
+    /// <summary>What the page of the later jobs says that its reader has, and a script that checks the result of a job.</summary>
+    private const string Preparation = """
+        $ ssh app2 'for user in orders billing reports; do useradd $user; done'
+        $ ssh db1 'install -d -o postgres /run/postgresql /srv/db && cd /usr/lib/postgresql/*/bin && \
+            sudo -u postgres ./initdb -A trust --no-sync /srv/db >/dev/null && systemd-run -q --uid postgres "$PWD/postgres" -D /srv/db'
+        $ cat >verify.sh <<'EOF'
+        # verify.sh TARGETS: within a minute, Prometheus scrapes that many and the check is clean.
+        count() { curl -s http://mon:9090/api/v1/query --data-urlencode "query=count($1)" | jq -r '.data.result[0].value[1] // 0'; }
+        deadline=$(($(date +%s) + 60))
+        until [ "$(count 'up == 1')/$(count 'up == 0')" = "$1/0" ] && konsulctl check --strict >/dev/null 2>&1; do
+          [ "$(date +%s)" -lt $deadline ] || { curl -s http://mon:9090/api/v1/targets; konsulctl check --strict; exit 1; }
+          sleep 2
+        done
+        EOF
+
+
+        """;
+
+    /// <summary>In any order of starts each app keeps its name. Without the rules none gets another's, and the check says so.</summary>
+    private const string SharedPort = """
+        $ cat >query.sh <<'EOF'
+        for app in orders billing reports; do
+          ssh app2 sudo -u $app psql -h 127.0.0.1 -U postgres -tAc '"select 1"' 2>/dev/null || echo denied
+        done
+        EOF
+        $ ssh app2 systemctl stop 'konsul-sidecar@orders konsul-sidecar@billing konsul-sidecar@reports'
+        $ for app in billing reports orders; do ssh app2 systemctl start konsul-sidecar@$app && konsulctl wait --quiet $app; done
+        $ sh query.sh
+        1 1 denied
+        $ ssh app2 sudo -u orders curl -s http://127.0.0.1:8502/health
+        {"status":"passing",…}
+        $ ssh app2 sudo -u nobody curl -s http://127.0.0.1:8502/v1/agent/services
+        This port belongs to the sidecar of web, which serves only the user web.
+        $ until [ "$(konsulctl edges --to db | grep -oE 'orders|billing|reports' | sort -u | wc -l)" = 3 ]; do sleep 1; done
+        $ ssh app2 systemctl start nftables
+        $ sh query.sh
+        denied 1 denied
+        $ until konsulctl check | grep -q 'orders.*port 5432: It is missing from nftables, and another program'; do sleep 1; done
+        $ ssh app2 systemctl reload nftables
+        $ until [ "$(echo $(sh query.sh))" = '1 1 denied' ]; do sleep 1; done
+        $ sh verify.sh 9
+
+
+        """;
+
+    /// <summary>The old root no longer verifies the servers, and the host has only that one in its ca.pem.</summary>
+    private const string Reboot = """
+
+        $ until konsulctl ca status | grep -q retiring; do sleep 1; done
+        $ until ! konsulctl raft peers --ca-cert mesh/web/ca.pem >/dev/null 2>&1; do sleep 1; done
+        $ ssh app2 'touch /run/before && systemd-run --quiet --on-active 1s --timer-property AccuracySec=1ms systemctl reboot'
+        $ until ssh app2 test ! -e /run/before 2>/dev/null; do sleep 1; done
+        $ until [ "$(echo $(sh query.sh))" = '1 1 denied' ]; do sleep 1; done
+        $ sh verify.sh 12
+
+        """;
 
     [Fact]
     public async Task Commands_FromTheTarballToARestoredCluster_PrintWhatThePageShows()
     {
-        await using var hosts = await TestHosts.CreateAsync([Walkthrough.HostName, .. Machines]);
-        var folder = Directory.CreateDirectory(hosts.PathOf("work")).FullName;
-        var environment = new Dictionary<string, string>
-        {
-            ["MACHINES"] = hosts.PathOf(""),
-            ["HOME"] = folder,
-            ["PATH"] = $"{InstallStandIns(hosts)}:/usr/sbin:/usr/bin:/sbin:/bin",
-        };
-        await PackAsync(hosts, folder);
+        await using var machines = await VirtualMachines.StartAsync("s1", "s2", "s3", "app1", "app2", $"{Replacement}=s3");
+        var hosts = machines.Hosts;
         hosts.StartApp("app1", "return 200");
         hosts.StartApp("app2", "return 200");
-        var machines = Array.ConvertAll(Machines, name => Boot(hosts, name, environment));
-        var walkthrough = new Walkthrough(hosts, folder, environment)
+        machines.Workstation.AfterCommand = command =>
         {
-            IsStrict = true,
-            Isolation = ["--mount"],
-            Setup = $"mount --bind {hosts.PathOf("hosts")} /etc/hosts && mount --bind {hosts.PathOf("nsswitch.conf")} /etc/nsswitch.conf",
-            AfterCommand = command =>
-            {
-                if (command.Contains("systemctl disable", StringComparison.Ordinal))
-                    hosts.SetRecords("s3", hosts[Replacement].Address);
-            },
+            if (command.Contains("systemctl disable", StringComparison.Ordinal))
+                hosts.SetRecords("s3", hosts[Replacement].Address);
         };
 
-        try
-        {
-            await Task.WhenAll(machines.Select(machine => machine.WaitForLineAsync("has booted")));
-            var page = Walkthrough.Read("docs/guides/production.md");
-            var withDisaster = page.Insert(page.IndexOf(Recovery, StringComparison.Ordinal), Disaster);
-            await walkthrough.RunAsync(withDisaster, atLeast: 30, ShownOutput.AssertWhole);
-        }
-        finally
-        {
-            foreach (var machine in machines)
-            {
-                machine.Send(Signal.Kill);
-                await machine.DisposeAsync();
-            }
-        }
+        var page = Before(Walkthrough.Read("docs/guides/production.md"), "## If all servers are lost", Disaster);
+
+        await machines.Workstation.RunAsync(Apps + page, atLeast: 30, ShownOutput.AssertWhole);
     }
 
-    private static string InstallStandIns(Hosts hosts)
+    [Fact]
+    public async Task LaterJobs_PrintWhatTheirPageShows_AndLeaveEveryProxyScrapedAndTheCheckClean()
     {
-        var tools = Directory.CreateDirectory(hosts.PathOf("tools")).FullName;
-        foreach (var tool in new[] { "ssh", "sudo", "systemctl" })
-            File.Copy(Path.Combine(Scripts, $"{tool}.sh"), Path.Combine(tools, tool));
-        return tools;
+        foreach (var program in new[] { "promtool", "psql", "nft" })
+            Assert.SkipWhen(Programs.Find(program) is null, $"{program} is not installed");
+        await using var machines = await VirtualMachines.StartAsync("s1", "s2", "s3", "app1", "app2", "mon", "db1", "gw", "t1", "u1");
+        foreach (var host in new[] { "app1", "app2", "mon" })
+            machines.Hosts.StartApp(host, "return 200");
+        machines.Workstation.Placeholders["OLD"] = OldToken();
+
+        var firstDay = Walkthrough.Read("docs/guides/production.md").Split("## 4.")[0];
+        var jobs = Walkthrough.Read("docs/guides/vms.md")
+            .Replace("ca rotate", "ca rotate --force-without-cross-signing", StringComparison.Ordinal);
+        jobs = Before(jobs, "## Add workers", "$ sh verify.sh 5\n\n");
+        jobs = Before(jobs, "## Add a gateway", "$ sh verify.sh 9\n" + SharedPort);
+        jobs = Before(jobs, "## Replace a token", "$ sh verify.sh 11\n$ ssh app1 pidof konsul-proxy >before\n\n");
+        jobs = Before(jobs, "## Add a datacenter", "$ sh verify.sh 11\n$ ssh app1 pidof konsul-proxy | cmp before\n\n");
+        jobs = Before(jobs, "### Without a route", "$ sh verify.sh 11\n\n");
+        jobs = Before(jobs, "## Rotate", "$ sh verify.sh 12\n\n");
+
+        await machines.Workstation.RunAsync(Apps + firstDay + Preparation + jobs + Reboot, atLeast: 80, ShownOutput.AssertWhole);
     }
 
-    /// <summary>The parts of the release's tarball that the page uses, with the programs under test.</summary>
-    private static async Task PackAsync(Hosts hosts, string folder)
-    {
-        const string Pack = """
-            mkdir -p konsul-mesh-test/bin && cp "$1"/konsul{-server,-proxy,ctl} konsul-mesh-test/bin && cp -R "$2" konsul-mesh-test &&
-            tar -c konsul-mesh-test | gzip -1 >konsul-mesh-test.tar.gz && rm -r konsul-mesh-test
-            """;
-        var units = Path.Combine(Programs.Root, "deploy", "systemd");
-        await using var pack = ProgramProcess.Start("tar", "env", ["-C", folder, "bash", "-c", Pack, "bash", hosts.Dist, units]);
-        Assert.True(await pack.WaitForExitAsync() == 0, pack.Output);
-    }
+    private static string Before(string page, string heading, string commands) =>
+        page.Insert(page.IndexOf(heading, StringComparison.Ordinal), commands);
 
-    private static ProgramProcess Boot(Hosts hosts, string name, Dictionary<string, string> environment)
-    {
-        const string Start = """echo $$ >"$MACHINES/$1.pid" && exec unshare --mount --uts --pid --kill-child --mount-proc "$2" "$3" """;
-        var site = hosts[name];
-        hosts.SetRecords(name, site.Address);
-        var hostName = name == Replacement ? "s3" : name;
-        return site.Start(name, "sh", ["-c", Start, "sh", site.Address, Path.Combine(Scripts, "machine.sh"), hostName], environment);
-    }
+    [GeneratedRegex(@"The old token.* is ([0-9a-f-]{36})\.")]
+    private static partial Regex OldToken();
 }

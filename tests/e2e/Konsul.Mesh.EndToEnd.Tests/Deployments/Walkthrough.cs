@@ -19,7 +19,10 @@ internal sealed partial class Walkthrough(Hosts hosts, string directory, Diction
     public string Setup { get; init; } = "true";
 
     /// <summary>Does what the page tells its reader in words.</summary>
-    public Action<string>? AfterCommand { get; init; }
+    public Action<string>? AfterCommand { get; set; }
+
+    /// <summary>Words that the reader replaces, each with a pattern whose group finds its value in an earlier output.</summary>
+    public Dictionary<string, Regex> Placeholders { get; } = [];
 
     public static string Read(string page) => File.ReadAllText(Path.Combine(Programs.Root, page));
 
@@ -38,9 +41,11 @@ internal sealed partial class Walkthrough(Hosts hosts, string directory, Diction
         try
         {
             var previous = "";
+            Dictionary<string, string> values = [];
             foreach (Match match in commands)
             {
-                var command = match.Groups["command"].Value;
+                var command = values.Aggregate(
+                    match.Groups["command"].Value, (text, value) => text.Replace(value.Key, value.Value, StringComparison.Ordinal));
                 var mayRepeat = !IsStrict || previous.StartsWith("sleep ", StringComparison.Ordinal);
                 previous = command;
                 if (command.Split(' ')[0] is "cd" or "export" or ".")
@@ -70,6 +75,11 @@ internal sealed partial class Walkthrough(Hosts hosts, string directory, Diction
                     await using var run = Start(command);
                     Assert.True(await run.WaitForExitAsync() == 0, $"$ {command}\n{run.Output}");
                     assertOutput(match.Groups["output"].Value.Trim(), run);
+                    foreach (var (word, pattern) in Placeholders)
+                    {
+                        if (pattern.Match(run.Output) is { Success: true } found)
+                            values[word] = found.Groups[1].Value;
+                    }
                 }
             }
 

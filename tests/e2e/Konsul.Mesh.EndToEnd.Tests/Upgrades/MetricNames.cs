@@ -21,6 +21,9 @@ internal static partial class MetricNames
         "konsul_proxy_upstream_overflows_total", "konsul_overload_shed_total",
     ];
 
+    /// <summary>The changelog has an upgrade step for each of these.</summary>
+    private static readonly string[] Removed = ["konsul_proxy_buffer_waiting"];
+
     public static HashSet<string> Parse(string page)
     {
         HashSet<string> names = [];
@@ -47,10 +50,12 @@ internal static partial class MetricNames
         Assert.Contains(expected, name => name.StartsWith("konsul_", StringComparison.Ordinal));
         var reference = File.ReadAllText(Path.Combine(Programs.Root, "docs", "reference", "metrics.md"));
         Assert.All(Incidental, prefix => Assert.Contains($"| `{prefix}", reference, StringComparison.Ordinal));
+        var changelog = File.ReadAllText(Path.Combine(Programs.Root, "CHANGELOG.md"));
+        Assert.All(Removed, name => Assert.Contains($"Remove `{name}`", changelog, StringComparison.Ordinal));
         return Eventually.HoldsAsync("every metric of the previous release is exposed", async () =>
         {
             var page = await scrape();
-            var absent = Incidental.Where(prefix => !page.Contains($"\n{prefix}", StringComparison.Ordinal)).ToArray();
+            var absent = Incidental.Where(prefix => !page.Contains($"\n{prefix}", StringComparison.Ordinal)).Concat(Removed).ToArray();
             var missing = string.Join(
                 ", ", expected.Except(Parse(page)).Where(name => !absent.Any(p => name.StartsWith(p, StringComparison.Ordinal))));
             return missing.Length == 0 ? null : $"missing {missing}";

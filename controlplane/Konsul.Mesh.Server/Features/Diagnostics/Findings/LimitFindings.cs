@@ -51,7 +51,7 @@ internal sealed class LimitFindings(MeshFacts facts, string service, ServiceProt
             isPerUser ? Outcome.Warning : Outcome.Error,
             $"A rate limit of {service} rejected {rejected} calls of this source in the last minute.",
             (IsDivided(enforced) ? DivisionAdvice : "")
-            + "Raise the limit, or slow the caller down. `konsulctl ratelimit top --admin-addr HOST:9090` shows who uses it.");
+            + $"Raise the limit, or slow the caller down. `konsulctl ratelimit top {service}` shows who uses it.");
     }
 
     private bool IsDivided(List<RateLimitRule> enforced)

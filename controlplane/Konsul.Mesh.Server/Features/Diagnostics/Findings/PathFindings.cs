@@ -144,6 +144,7 @@ internal sealed class PathFindings(MeshFacts facts)
             EmptyReason.NoSidecar =>
                 $"Run `konsul-proxy sidecar --sidecar-for ID` beside each instance of {service}, "
                 + "inject its pods, or link it to a terminating gateway.",
+            EmptyReason.CallerOnly => $"If {service} listens on a port, give its sidecars `--service-port`. Otherwise remove the upstream.",
             EmptyReason.SidecarsDown =>
                 "Start the sidecars, and check that their `--server` names the gRPC port (8503 by default) and that they can reach it.",
             EmptyReason.Unhealthy => $"Start or repair the app. `konsulctl service get {service} --all` lists its checks.",

@@ -45,9 +45,7 @@ internal sealed class ProxyFindings(MeshFacts facts)
                     $"{facts.Names(group)} rejected an update: {group.Key}",
                     "Raise the proxy's memory limit, or make that service's entries smaller. "
                     + "Until then a running proxy keeps what it had, and a new one is not ready.")
-                : Finding.Error(
-                    $"{facts.Names(group)} rejected an update and keeps its previous configuration: {group.Key}",
-                    "Correct the cause, such as a port that is in use. `konsulctl proxy diff` shows what the proxy lacks.");
+                : Rejection(group.Key, [.. group]);
         }
 
         if (proxies.Where(p => facts.StreamOf(p) is { } stream && stream.Sent > stream.Responded).ToList() is [_, ..] stale)
@@ -118,6 +116,18 @@ internal sealed class ProxyFindings(MeshFacts facts)
             + $"It has refused or reset {shortage.Dropped} requests and connections in the last 30s.",
             "Raise its memory limit, or stop the client that causes it. That client's refused calls have the flag OM.");
 
+    private Finding Rejection(string reason, List<ServiceInstance> proxies)
+    {
+        var portOwners = proxies.SelectMany(new HostFindings(facts).PortOwners).Take(5).ToList();
+        var fix = portOwners.Count == 0
+            ? "Correct the cause, such as a port that is in use. `konsulctl proxy diff` shows what the proxy lacks."
+            : "Give the upstream another port. Apps can share one if each runs as its own user, which its sidecar has as `app_user`.";
+        return Finding.Error($"{facts.Names(proxies)} rejected an update and keeps its previous configuration: {reason}", fix) with
+        {
+            Details = portOwners,
+        };
+    }
+
     private static string FixOf(string kind) => kind switch
     {
         SettingError.AccessLog => "Create the directory and let the proxy write to it, or correct the path.",
@@ -133,6 +143,7 @@ internal sealed class ProxyFindings(MeshFacts facts)
         SettingError.Restart => "Restart the proxy.",
         SettingError.Token => "Give the gateway's token service:write on that service.",
         SettingError.Tracing => "Start the collector, or correct its endpoint and protocol.",
+        SettingError.UserRules => "Run `systemctl reload konsul-sidecar@NAME` on its host, which installs the rules again.",
         _ => "Read the proxy's log.",
     };
 }
