@@ -30,6 +30,16 @@ foreach (var mode in new[] { "local", "leased" })
     Console.WriteLine($"| {mode} | {nanoseconds:0} | {(mode == "local" ? "-" : $"{requests:0}")} |");
 }
 
+if (OperatingSystem.IsLinux())
+{
+    Console.WriteLine($"\n| open connections | finding a client's user, µs (goal: {OwnerLookupCost.GoalMicroseconds}) |");
+    Console.WriteLine("|---|---|");
+    foreach (var connections in new[] { 10, 5_000 })
+    {
+        Console.WriteLine($"| {connections} | {OwnerLookupCost.Measure(connections):0.0} |");
+    }
+}
+
 if (Environment.GetEnvironmentVariable("REDIS") is { } redis)
 {
     foreach (var mode in new[] { "local", "leased", "local", "leased" })

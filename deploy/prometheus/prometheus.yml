@@ -1,4 +1,5 @@
 # The Prometheus of one datacenter. Replace the targets with your servers' HTTP addresses and your proxies' admin or health addresses.
+# "konsulctl init prometheus" writes a configuration that finds them by itself.
 global:
   scrape_interval: 15s
   evaluation_interval: 15s

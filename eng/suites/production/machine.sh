@@ -15,6 +15,9 @@ if [ $$ = 1 ]; then
   mount -t tmpfs -o mode=755 tmpfs "$root/run"
   mount -t tmpfs -o mode=755 tmpfs "$root/dev"
   cp -a /dev/{null,zero,full,random,urandom,tty} "$root/dev/"
+  mkdir "$root"/dev/{pts,shm}
+  mount -t devpts -o newinstance,ptmxmode=666 devpts "$root/dev/pts"
+  ln -s pts/ptmx "$root/dev/ptmx"
   mount --bind "$MACHINES/hosts" "$root/etc/hosts"
   cd "$root"
   mkdir -p .host
@@ -33,7 +36,7 @@ mount -t overlay -o "lowerdir=/,upperdir=$layer/upper,workdir=$layer/work" overl
 
 # Of the host's units, only the journal and D-Bus start. Its configuration and data do not belong to this machine.
 rm -rf "${root:?}"/etc/{fstab,hostname,konsul,machine-id,systemd/system,rc?.d} "$root"/lib/systemd/{system/*.target.wants,system-generators}
-rm -rf "$root"/usr/local/bin/konsul* "$root"/var/lib/{private,prometheus/metrics2} "$root/var/log/journal"
+rm -rf "$root"/usr/local/bin/konsul* "$root"/var/lib/{private,prometheus/metrics2/*} "$root/var/log/journal"
 mkdir -p "$root/etc/systemd/system/sysinit.target.wants"
 ln -s /lib/systemd/system/{systemd-journald.service,dbus.socket} "$root/etc/systemd/system/sysinit.target.wants/"
 ln -s /dev/null "$root/etc/systemd/system/systemd-journald-audit.socket"

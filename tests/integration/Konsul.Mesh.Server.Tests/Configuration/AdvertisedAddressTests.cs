@@ -21,4 +21,24 @@ public sealed class AdvertisedAddressTests
 
         Assert.Equal(IPAddress.Parse(advertised), chosen);
     }
+
+    [Theory]
+    [InlineData("127.0.0.1", "192.0.2.1", "192.0.2.1")]
+    [InlineData("192.0.2.2", "192.0.2.1", "192.0.2.2")]
+    [InlineData("127.0.0.2", "127.0.0.1", "127.0.0.2")]
+    public void OfNode_IsOnLoopback_OnlyIfTheGrpcPortIsToo(string http, string grpc, string advertised)
+    {
+        var settings = new ServerSettings
+        {
+            NodeName = "s1",
+            DataDirectory = "data",
+            KekFile = "data.kek",
+            Http = new(http, 8500),
+            Grpc = new(grpc, 8503),
+        };
+
+        var identity = ServerIdentity.Of(settings);
+
+        Assert.Equal((advertised, http), (identity.Address, identity.HttpHost));
+    }
 }

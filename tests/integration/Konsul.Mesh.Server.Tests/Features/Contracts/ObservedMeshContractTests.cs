@@ -182,7 +182,7 @@ public sealed partial class ObservedMeshContractTests(ObservedMesh mesh) : IClas
     [GeneratedRegex(@"(?<=""SyncedIndex"":)\d+")]
     private static partial Regex SyncedIndex();
 
-    /// <summary>The trust domain, or the version of a resource.</summary>
-    [GeneratedRegex("""(?<=")([0-9a-f-]{36}\.konsul|[0-9a-f]{16})(?=")""")]
+    /// <summary>The trust domain, the version of a resource, or the accessor of a token.</summary>
+    [GeneratedRegex("""(?<=")([0-9a-f-]{36}\.konsul|[0-9a-f]{16})(?=")|(?<="TokenAccessor":")[0-9a-f-]{36}""")]
     private static partial Regex RandomValue();
 }

@@ -52,7 +52,7 @@ internal static class TestPolicy
     public static Suggestion Suggest(MeshPolicy current, bool l7, params IReadOnlyList<ObservedCall> calls)
     {
         var observed = new Observation(calls, current.View, RequestAccess.Unchecked);
-        var suggestion = new Suggestion(current, observed);
+        var suggestion = new Suggestion(current, observed, Array.Empty<string>().ToLookup(source => source));
         foreach (var destination in observed.Calls.Keys)
             suggestion.Add(destination, l7);
         return suggestion;
