@@ -25,7 +25,8 @@ public static class ProxyRoutes
     {
         Summary = "Lists the datacenter's servers and its registered proxies for the `http_sd_configs` of Prometheus. The default "
             + "namespace lists the proxies of all namespaces.",
-        Permission = "A target is listed if the token has `node:read` on it, and for a proxy also `service:read`.",
+        Permission = "A target is listed if the token has `node:read` on it, and for a proxy also `service:read`. "
+            + "A token that may read none gets 403.",
         Response = MeshJson.Default.IReadOnlyListScrapeTarget,
     };
 

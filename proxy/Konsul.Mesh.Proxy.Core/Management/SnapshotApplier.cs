@@ -64,7 +64,8 @@ internal sealed class SnapshotApplier(EngineParts parts, DataPaths paths, Listen
 
         var appPorts = PlanAppPorts(old, next);
         var capture = CaptureModel.Of(next, clusters, parts.Clusters.DirectInstances, ServiceLoader);
-        var (wanted, listenerRefusal) = ListenerPlan.Of(next, clusters, gatewayPorts, capture, appPorts, parts.Context.Options.AcceptsPeers);
+        var acceptsPeers = parts.Context.Options.AcceptsPeers;
+        var (wanted, listenerRefusal) = ListenerPlan.Of(next, clusters, gatewayPorts, capture, appPorts, acceptsPeers);
         if (wanted is null)
         {
             return (null, listenerRefusal);

@@ -72,6 +72,7 @@ internal sealed class AppUserGuard : ILocalClientGuard
     {
         var client = owner is { } id ? $"the user {UnixUsers.NameOf(id)}" : "a client that had closed already or is on another host";
         _log.LogWarning("Refused a connection to port {Port} from {Client}; only {User} may use it.", port, client, _user.Name);
-        _refusing.Fail($"It serves only the user {_user.Name}, and has refused {count} connections, the last to port {port} from {client}.");
+        _refusing.Fail(
+            $"It serves only the user {_user.Name}, and has refused {count} connections, the last to port {port} from {client}.");
     }
 }

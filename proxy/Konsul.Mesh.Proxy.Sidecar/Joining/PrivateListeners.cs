@@ -41,7 +41,8 @@ internal sealed class PrivateListeners(UserRedirect redirect, Func<ProxySnapshot
         List<(int, bool)> lost = [];
         lock (_lock)
         {
-            foreach (var port in listeners.Where(listener => listener is { IsPrivate: true, Cluster.Length: > 0 }).Select(twin => twin.Port))
+            var upstreams = listeners.Where(listener => listener is { IsPrivate: true, Cluster.Length: > 0 });
+            foreach (var port in upstreams.Select(twin => twin.Port))
             {
                 var hasSharedPort = listeners.Any(listener => listener.Address == Shared && listener.Port == port);
                 if (redirect.IsInForce(port))

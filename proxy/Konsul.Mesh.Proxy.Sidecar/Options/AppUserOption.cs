@@ -28,7 +28,8 @@ internal sealed record AppUserOption(uint Id, string Name)
             throw values.Invalid(OptionName, $"is not supported on {Platform.Name}");
         var id = UnixUsers.FindId(user) ?? throw values.Invalid(OptionName, $"names \"{user}\", who is no user of this host");
         if (id is >= FirstDynamicId and <= LastDynamicId)
-            throw values.Invalid(OptionName, $"names \"{user}\", a dynamic user whose ID can pass to another unit; give the app a fixed one");
+            throw values.Invalid(
+                OptionName, $"names \"{user}\", a dynamic user whose ID can pass to another unit; give the app a fixed one");
         return new AppUserOption(id, UnixUsers.NameOf(id));
     }
 }

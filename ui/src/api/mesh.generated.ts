@@ -180,6 +180,50 @@ export interface paths {
         patch?: never;
         trace?: never;
     };
+    "/v1/mesh/targets": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Lists the datacenter's servers and its registered proxies for the `http_sd_configs` of Prometheus
+         * @description Lists the datacenter's servers and its registered proxies for the `http_sd_configs` of Prometheus. The default namespace lists the proxies of all namespaces.
+         *
+         *     A target is listed if the token has `node:read` on it, and for a proxy also `service:read`. A token that may read none gets 403.
+         */
+        get: operations["listScrapeTargets"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
+    "/v1/mesh/ratelimits": {
+        parameters: {
+            query?: never;
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        /**
+         * Asks the connected proxies about their rate limits, and waits for up to 2 s
+         * @description Asks the connected proxies about their rate limits, and waits for up to 2 s. A proxy that has neither a limit nor Redis is left out. The default namespace lists the proxies of all namespaces.
+         *
+         *     A proxy is listed if the token has `node:read` and `service:read` on it. A limit needs `service:read` on its service, and its keys need `service:write`.
+         */
+        get: operations["listProxyRateLimits"];
+        put?: never;
+        post?: never;
+        delete?: never;
+        options?: never;
+        head?: never;
+        patch?: never;
+        trace?: never;
+    };
     "/v1/mesh/intentions/rehearse": {
         parameters: {
             query?: never;
@@ -1067,6 +1111,10 @@ export interface components {
             Features: string[];
             /** @description The proxy's admin API listens here, on its own host. It is empty if the proxy does not tell. */
             AdminAddress: string;
+            /** @description The proxy serves its metrics on this address of its own host. It is empty if the proxy does not tell. */
+            MetricsAddress: string;
+            /** @description The proxy uses the token with this accessor ID. It is empty without ACLs, and without `acl:read`. */
+            TokenAccessor: string;
             /**
              * Format: date-time
              * @description The stream began at this time.
@@ -1078,6 +1126,88 @@ export interface components {
             UnreadableServices: string[];
             /** @description This is the state of each type of resource on the stream. */
             Resources: components["schemas"]["ResourceSync"][];
+        };
+        /** @description The rate limits that one proxy enforces. */
+        ProxyRateLimits: {
+            /** @description This is the proxy's service ID in the catalog. */
+            ProxyID: string;
+            /** @description This is the proxy's node in the catalog. */
+            Node: string;
+            /** @description This is `none`, `up` or `down`. It is `unknown` if the proxy did not answer in time, or is too old to. */
+            Redis: string;
+            /**
+             * Format: double
+             * @description The last command to Redis took this long.
+             */
+            RedisMilliseconds: number;
+            /** @description These are the proxy's limits. */
+            Limits: components["schemas"]["RateLimitCounts"][];
+        };
+        /** @description One rate limit on one proxy. The counts of requests are since the proxy's start. */
+        RateLimitCounts: {
+            /** @description The limit protects this service. */
+            Service: string;
+            /** @description This is the limit's name. */
+            Limit: string;
+            /** @description This is the mode in effect, which may differ from the configured one. */
+            Mode: string;
+            /**
+             * Format: double
+             * @description This is the sustained rate, in the limit's unit.
+             */
+            PerSecond: number;
+            /**
+             * Format: double
+             * @description This many units may pass at once.
+             */
+            Burst: number;
+            /**
+             * Format: int32
+             * @description This many proxies share the limit.
+             */
+            Instances: number;
+            /**
+             * Format: int32
+             * @description The proxy knows this many keys.
+             */
+            Keys: number;
+            /**
+             * Format: int64
+             * @description This many requests were allowed.
+             */
+            Allowed: number;
+            /**
+             * Format: int64
+             * @description This many requests were rejected.
+             */
+            Limited: number;
+            /**
+             * Format: int64
+             * @description This many requests were allowed after a delay.
+             */
+            Delayed: number;
+            /**
+             * Format: int64
+             * @description This many requests were allowed although they exceeded the limit.
+             */
+            Over: number;
+            /**
+             * Format: int64
+             * @description This many requests were decided without Redis.
+             */
+            Fallbacks: number;
+            /** @description These keys are limited now. The list is empty without `service:write`. */
+            Top: components["schemas"]["RateLimitedKey"][];
+        };
+        /** @description A client, or a group of clients, that a rate limit rejects. */
+        RateLimitedKey: {
+            /** @description These are the key's parts. Values that clients supply are hashed. */
+            Key: string[];
+            /**
+             * Format: int64
+             * @description This many of its requests were rejected.
+             */
+            Refused: number;
         };
         /** @description The observed calls whose outcome a change may affect. */
         RehearsalReport: {
@@ -1324,6 +1454,15 @@ export interface components {
             Calls: number;
             /** @description What the evidence may lack, in sentences for people. */
             Notes: string[];
+        };
+        /** @description A server or a proxy, in the format of the HTTP service discovery of Prometheus. */
+        ScrapeTarget: {
+            /** @description This has the one address that serves the metrics. */
+            targets: string[];
+            /** @description These are `job`, `instance`, `datacenter`, and `zone` where one is known. A server has the `__scheme__` https. For relabeling, a proxy also has `__meta_konsul_service` and `__meta_konsul_node`. */
+            labels: {
+                [key: string]: string;
+            };
         };
         /** @description The settings that every server of a datacenter enforces. */
         SecurityReport: {
@@ -1615,6 +1754,9 @@ export type MeshCheckReport = components['schemas']['MeshCheckReport'];
 export type ObservationGap = components['schemas']['ObservationGap'];
 export type ObservedWindow = components['schemas']['ObservedWindow'];
 export type ProxyConnection = components['schemas']['ProxyConnection'];
+export type ProxyRateLimits = components['schemas']['ProxyRateLimits'];
+export type RateLimitCounts = components['schemas']['RateLimitCounts'];
+export type RateLimitedKey = components['schemas']['RateLimitedKey'];
 export type RehearsalReport = components['schemas']['RehearsalReport'];
 export type RehearsalRequest = components['schemas']['RehearsalRequest'];
 export type ResourceSync = components['schemas']['ResourceSync'];
@@ -1624,6 +1766,7 @@ export type RestoredEntry = components['schemas']['RestoredEntry'];
 export type RevisionSummary = components['schemas']['RevisionSummary'];
 export type RolloutEvidence = components['schemas']['RolloutEvidence'];
 export type RolloutReport = components['schemas']['RolloutReport'];
+export type ScrapeTarget = components['schemas']['ScrapeTarget'];
 export type SecurityReport = components['schemas']['SecurityReport'];
 export type SeriesPoint = components['schemas']['SeriesPoint'];
 export type ServiceMap = components['schemas']['ServiceMap'];
@@ -1927,6 +2070,64 @@ export interface operations {
                 };
                 content: {
                     "application/json": components["schemas"]["ProxyConnection"][];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listScrapeTargets: {
+        parameters: {
+            query?: {
+                /** @description The namespace of the names in the request. A list also takes `*` for all namespaces. */
+                ns?: components["parameters"]["ns"];
+                /** @description The datacenter that handles the request. By default it is the server's own. */
+                dc?: components["parameters"]["dc"];
+                /** @description Indents the JSON. */
+                pretty?: components["parameters"]["pretty"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The request succeeded. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ScrapeTarget"][];
+                };
+            };
+            default: components["responses"]["Error"];
+        };
+    };
+    listProxyRateLimits: {
+        parameters: {
+            query?: {
+                /** @description Only the proxies of this service or gateway are asked. */
+                service?: string;
+                /** @description The namespace of the names in the request. A list also takes `*` for all namespaces. */
+                ns?: components["parameters"]["ns"];
+                /** @description The datacenter that handles the request. By default it is the server's own. */
+                dc?: components["parameters"]["dc"];
+                /** @description Indents the JSON. */
+                pretty?: components["parameters"]["pretty"];
+            };
+            header?: never;
+            path?: never;
+            cookie?: never;
+        };
+        requestBody?: never;
+        responses: {
+            /** @description The request succeeded. */
+            200: {
+                headers: {
+                    [name: string]: unknown;
+                };
+                content: {
+                    "application/json": components["schemas"]["ProxyRateLimits"][];
                 };
             };
             default: components["responses"]["Error"];

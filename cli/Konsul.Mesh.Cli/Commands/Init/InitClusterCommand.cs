@@ -118,9 +118,9 @@ internal static class InitClusterCommand
         if (run.Settings.Datacenter is not { } name || name.Equals(primary.Datacenter, StringComparison.OrdinalIgnoreCase))
             return $"--primary requires --datacenter, with another name than {primary.Datacenter}";
         if (gateway is null)
-            return primary.UsesGateways ? $"{primary.Datacenter} is reached through its mesh gateways; name one with --primary-gateway" : null;
+            return primary.UsesGateways ? $"{primary.Datacenter} is behind mesh gateways; name one with --primary-gateway" : null;
         if (!primary.UsesGateways)
-            return $"--primary-gateway requires \"wan_addr: 0.0.0.0:{WanPort}\" in the primary's server.yaml; add it, and restart its servers";
+            return $"--primary-gateway requires \"wan_addr: 0.0.0.0:{WanPort}\" on the primary's servers; add it and restart them";
         return InitCommands.IsAddress(gateway, needsPort: true) ? null : $"--primary-gateway must be HOST:PORT, got \"{gateway}\"";
     }
 

@@ -4,7 +4,7 @@ using Konsul.Mesh.Model;
 
 namespace Konsul.Mesh.Cli.Commands.Init;
 
-/// <summary>The gateway gets a token for its own name that can read the catalog, and for a terminating one the services behind it.</summary>
+/// <summary>The gateway's token has its name and reads the catalog. A terminating one also stands for the services behind it.</summary>
 internal static class InitGatewayCommand
 {
     private const string Mesh = "mesh";
@@ -13,7 +13,8 @@ internal static class InitGatewayCommand
     private static readonly Argument<string> Name = new("name") { Description = "[NAMESPACE/]NAME of the gateway and its config entry" };
 
     private static readonly Option<string> Kind =
-        new Option<string>("--kind") { Description = "Kind of the gateway", Required = true }.AcceptOnlyFromAmong("ingress", Mesh, Terminating);
+        new Option<string>("--kind") { Description = "Kind of the gateway", Required = true }
+            .AcceptOnlyFromAmong("ingress", Mesh, Terminating);
 
     private static readonly Option<string[]> Services = new("--for")
     {

@@ -36,6 +36,7 @@ internal static class InitPrometheusCommand
                   - url: {{GeneratedFiles.Quoted($"https://{access.Servers[0]}{ProxyRoutes.Targets.Path}")}}
                     refresh_interval: 15s
                     authorization:
+                      type: Bearer
                       credentials_file: {{Token}}
                     tls_config: {ca_file: ca.pem}
             """);

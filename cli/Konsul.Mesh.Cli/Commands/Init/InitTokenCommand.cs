@@ -44,7 +44,8 @@ internal static class InitTokenCommand
         catch (CliException e)
         {
             throw new CliException(
-                e.Code, $"cannot read the token of {path}: {e.Message}. If it was deleted, run the folder's init command with another --out-dir");
+                e.Code,
+                $"cannot read the token of {path}: {e.Message}. If it was deleted, run the folder's init command with another --out-dir");
         }
     }
 }

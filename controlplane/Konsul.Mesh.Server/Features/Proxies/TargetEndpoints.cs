@@ -8,6 +8,7 @@ using Konsul.Mesh.Discovery;
 using Konsul.Mesh.Discovery.Diagnosis;
 using Konsul.Mesh.Hosting.Options;
 using Konsul.Mesh.Model;
+using Konsul.Mesh.Model.Acl;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.State;
@@ -60,7 +61,12 @@ internal sealed class TargetEndpoints(
             let address = RegisteredAddress(proxy) ?? ReportedAddress(view, proxy, connections[(proxy.Node, proxy.Id)].LastOrDefault())
             where address is not null
             select TargetOf(proxy, address, resolver.ZoneOf(proxy));
-        await context.JsonAsync([.. ofServers.Select(TargetOf), .. ofProxies], MeshJson.Default.IReadOnlyListScrapeTarget);
+        ScrapeTarget[] targets = [.. ofServers.Select(TargetOf), .. ofProxies];
+
+        // Prometheus would silently drop all its targets for an empty list. After an error it keeps them, and logs why.
+        if (targets.Length == 0)
+            context.Access.Require(AclResource.Node, AclAccess.Read, "");
+        await context.JsonAsync(targets, MeshJson.Default.IReadOnlyListScrapeTarget);
     }
 
     /// <summary>The gRPC port serves the HTTP API over TLS, and is the one that other hosts can reach.</summary>

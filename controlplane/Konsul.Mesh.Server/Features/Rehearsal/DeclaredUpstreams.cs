@@ -13,7 +13,9 @@ internal static class DeclaredUpstreams
     {
         var edges =
             from proxy in view.Catalog.AllInstances
-            let source = proxy is { Kind: ServiceKind.ConnectProxy, Proxy: { } sidecar } ? sidecar.DestinationServiceName : proxy.QualifiedName
+            let source = proxy is { Kind: ServiceKind.ConnectProxy, Proxy: { } sidecar }
+                ? sidecar.DestinationServiceName
+                : proxy.QualifiedName
             from path in resolver.Declared(proxy)
             from cluster in path.Clusters
             from decided in resolver.Decide(source, cluster)

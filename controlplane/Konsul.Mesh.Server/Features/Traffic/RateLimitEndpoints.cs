@@ -72,7 +72,8 @@ internal sealed class RateLimitEndpoints(ReportHub hub, TrafficReplicator peers,
 
         // A stream that broke may linger beside the one that followed it.
         var proxies = batches.SelectMany(batch => batch.Proxies)
-            .Where(proxy => named is not null || context.Namespace.Length == 0 || context.Includes(QualifiedName.NamespaceOf(proxy.Service)))
+            .Where(proxy => named is not null || context.Namespace.Length == 0
+                || context.Includes(QualifiedName.NamespaceOf(proxy.Service)))
             .Where(proxy => context.Sees.Node(proxy.Node) && context.Sees.Service(proxy.Service))
             .OrderBy(proxy => proxy.Report is null)
             .DistinctBy(proxy => (proxy.Node, proxy.ProxyId))
@@ -109,7 +110,13 @@ internal sealed class RateLimitEndpoints(ReportHub hub, TrafficReplicator peers,
             var report = stream.RateLimits;
             if (report is { Redis: "none", Limits.Count: 0 })
                 continue;
-            var proxy = new ProxyRateLimitsReport { Node = stream.Node, ProxyId = stream.ProxyId, Service = stream.Service, Report = report };
+            var proxy = new ProxyRateLimitsReport
+            {
+                Node = stream.Node,
+                ProxyId = stream.ProxyId,
+                Service = stream.Service,
+                Report = report,
+            };
             room -= proxy.CalculateSize();
             if (room < 0)
                 return new RateLimitsBatch { IsWhole = false };

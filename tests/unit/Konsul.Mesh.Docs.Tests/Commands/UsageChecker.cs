@@ -62,8 +62,14 @@ internal sealed partial class UsageChecker : IDisposable
 
     private string? CheckDaemon(SuggestedCommand command)
     {
-        var words = WithFiles(command.Words, command.Words is ["sidecar", ..] ? "sidecar_for: web"
-            : command.Program == "konsul-server" ? $"data_dir: {_folder.FullName}" : "");
+        var configuration = (command.Program, command.Words) switch
+        {
+            (_, ["sidecar", ..]) => "sidecar_for: web",
+            (_, ["gateway", ..]) => "kind: mesh",
+            ("konsul-server", _) => $"data_dir: {_folder.FullName}",
+            _ => "",
+        };
+        var words = WithFiles(command.Words, configuration);
         switch (command.Program, words)
         {
             case ("konsul-server", ["agent"]):

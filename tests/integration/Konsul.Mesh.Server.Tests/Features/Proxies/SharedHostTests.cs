@@ -147,6 +147,7 @@ public sealed class SharedHostTests : IAsyncLifetime
         Assert.Contains("konsul_build_info", await _client.GetStringAsync($"http://{address}/metrics"));
         var seen = (await Acl.AsAsync(reader, "GET", "/v1/mesh/targets")).Json.EnumerateArray().Select(each => each.GetProperty("labels"));
         Assert.Equal(["api"], seen.Where(labels => labels.Text("job") == "konsul-proxy").Select(l => l.Text("__meta_konsul_service")));
+        Assert.Equal(HttpStatusCode.Forbidden, (await Acl.AsAsync(await Acl.TokenAsync(""), "GET", "/v1/mesh/targets")).Status);
     }
 
     [Fact]
