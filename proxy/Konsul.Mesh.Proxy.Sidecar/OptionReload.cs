@@ -42,6 +42,9 @@ internal sealed class OptionReload(OptionValues initial, ServerPool servers, Ser
             state.Registration?.Change(service.Protocol, service.Upstreams);
         }
 
+        // The unit's reload may just have installed the rule that an upstream was waiting for.
+        state.RetryRejected();
+
         var changed = values.DifferingFrom(initial).Except(Reloadable);
         if (next.Redis is { } redis && Engine?.RateLimits.TryReconfigureRedis(redis) == true)
         {

@@ -12,6 +12,8 @@ namespace Konsul.Mesh.Wire.Streaming;
 /// </summary>
 public sealed class DiscoveryClient
 {
+    private const string Resubscribing = "Resubscribing to the rejected resources.";
+
     private static readonly TimeSpan Settled = TimeSpan.FromSeconds(1);
 
     /// <summary>All proxies of a server lose it at once, so they spread their first attempts over this time.</summary>
@@ -31,6 +33,9 @@ public sealed class DiscoveryClient
 
     /// <summary>Ends the current stream when it fires.</summary>
     private volatile ITimer? _retry;
+
+    /// <summary>Whether an update of the current stream was rejected. Only a new stream brings it again.</summary>
+    private volatile bool _hasRejected;
     private volatile DiscoveryState _state = DiscoveryState.Initial;
     private volatile TaskCompletionSource _hint = NewHint();
 
@@ -74,6 +79,13 @@ public sealed class DiscoveryClient
 
     /// <summary>A server was just seen alive by other means: a pause before the next try ends now.</summary>
     public void RetryNow() => _hint.TrySetResult();
+
+    /// <summary>Asks for a rejected update again, because the cause may be gone. Does nothing if there is none.</summary>
+    public void RetryRejected()
+    {
+        if (_hasRejected)
+            _retry?.Change(TimeSpan.Zero, Timeout.InfiniteTimeSpan);
+    }
 
     /// <summary>Asks the server of the current stream whether it has a leader.</summary>
     /// <returns>Null if it does not say, or there is no stream.</returns>
@@ -164,6 +176,12 @@ public sealed class DiscoveryClient
                 break;
             }
 
+            // The server works, and would report the proxy as disconnected during a pause.
+            if (reason == Resubscribing)
+            {
+                continue;
+            }
+
             var settled = _state.Connected && _options.Time.GetElapsedTime(started) >= Settled;
             failures = settled ? 1 : failures + 1;
             var holdOff = ChooseNextServer(failures, _options.Time.GetElapsedTime(started));
@@ -199,6 +217,7 @@ public sealed class DiscoveryClient
     private async Task<string> StreamOnceAsync(string address, CacheWriter? writer, CancellationToken cancellation)
     {
         Publish(s => s with { Server = address });
+        _hasRejected = false;
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         await using var retry = _retry = _options.Time.CreateTimer(
             static s => ((CancellationTokenSource)s!).Cancel(), ended, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -237,6 +256,7 @@ public sealed class DiscoveryClient
                     if (reply.Error is not null)
                     {
                         retry.Change(_options.RefusalRetry, Timeout.InfiniteTimeSpan);
+                        _hasRejected = true;
                     }
                 }
             }
@@ -245,7 +265,7 @@ public sealed class DiscoveryClient
         }
         catch (Exception e) when (ended.IsCancellationRequested && !cancellation.IsCancellationRequested && e is (RpcException or OperationCanceledException))
         {
-            return _state.Connected ? "Resubscribing to the rejected resources." : "The server does not respond.";
+            return _state.Connected && _hasRejected ? Resubscribing : "The server does not respond.";
         }
         catch (RpcException e)
         {

@@ -22,15 +22,30 @@ internal sealed class PrivateListeners(UserRedirect redirect, Func<ProxySnapshot
 
     private ImmutableArray<OutboundListener> _last = [];
 
+    /// <summary>The port of the listener that routes by Host, once another sidecar of the same user is found to have its twin.</summary>
+    private int _takenPort;
+
     /// <summary>Reuses the array for an equal result, because the engine compares it by reference.</summary>
     /// <param name="hostRouted">The listener that routes by Host, which needs a twin even if the snapshot lacks it; may be null.</param>
     public ProxySnapshot AddTo(ProxySnapshot snapshot, OutboundListener? hostRouted)
     {
         var onShared = snapshot.Outbound.Append(hostRouted).OfType<OutboundListener>().Where(listener => listener.Address == Shared);
-        var twins = onShared.Where(listener => listener.Port > 0).DistinctBy(listener => listener.Port).Select(TwinOf);
+        var withTwin = onShared.Where(listener => listener.Port > 0 && listener.Port != _takenPort);
+        var twins = withTwin.DistinctBy(listener => listener.Port).Select(TwinOf);
         ImmutableArray<OutboundListener> next = [.. snapshot.Outbound.Where(listener => !GivesWay(listener)), .. twins];
         _last = next.SequenceEqual(_last) ? _last : next;
         return snapshot with { Outbound = _last };
+    }
+
+    /// <summary>After a rejected snapshot, gives up the twin of the listener that routes by Host if it cannot be bound.</summary>
+    /// <returns>Whether the snapshot should be tried again.</returns>
+    public bool TryDropTwin(OutboundListener? hostRouted)
+    {
+        if (hostRouted is not { Port: > 0 and var port } || inForce().Outbound.Any(listener => listener.IsPrivate && listener.Port == port))
+            return false;
+        var isTaken = _takenPort != port && LocalListeners.BindError(new HostPort(_address, port)) is not null;
+        _takenPort = isTaken ? port : _takenPort;
+        return isTaken;
     }
 
     /// <summary>The upstream ports that the app no longer reaches at the private address. Thread-safe.</summary>

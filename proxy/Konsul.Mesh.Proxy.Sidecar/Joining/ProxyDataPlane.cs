@@ -94,6 +94,11 @@ internal sealed class ProxyDataPlane : IDataPlane, IAsyncDisposable
             refusal = await Engine.ApplyAsync(WithOwnListeners());
         }
 
+        if (refusal is not null && _private?.TryDropTwin(local.Wanted) == true)
+        {
+            refusal = await Engine.ApplyAsync(WithOwnListeners());
+        }
+
         if (refusal is null)
         {
             OnAccepted?.Invoke(snapshot);

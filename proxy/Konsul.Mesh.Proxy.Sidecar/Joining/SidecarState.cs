@@ -99,6 +99,9 @@ internal sealed class SidecarState(MemberContext context, ServerTrust trust, Acl
         Registration?.Wake();
     }
 
+    /// <inheritdoc cref="DiscoveryClient.RetryRejected"/>
+    public void RetryRejected() => _discovery?.RetryRejected();
+
     public void Watch(IdentityClient identity)
     {
         _certificates = identity;

@@ -112,6 +112,7 @@ public sealed class InitTests : IDisposable
     [InlineData("cluster 0.0.0.0", "IP address")]
     [InlineData("cluster localhost s2 s3", "cannot reach")]
     [InlineData("sidecar web --service-port 80 --upstream api:80", "port 80 is given twice")]
+    [InlineData("sidecar web --no-port --upstream api:80", "may not listen on port 80")]
     [InlineData("sidecar web --service-port 80 --upstream api:9090", "itself listens on port 9090")]
     [InlineData("sidecar web --service-port 80", "either --app-user")]
     [InlineData("sidecar web --no-port --app-user web --trust-host", "either --app-user")]

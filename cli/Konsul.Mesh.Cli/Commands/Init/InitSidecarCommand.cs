@@ -9,6 +9,8 @@ namespace Konsul.Mesh.Cli.Commands.Init;
 /// <summary>The sidecar gets the servers that this command uses, the roots that verify them, and a token for its service alone.</summary>
 internal static partial class InitSidecarCommand
 {
+    private const int FirstUnprivilegedPort = 1024;
+
     /// <summary>The defaults of a sidecar's agent API, admin API and outbound listener.</summary>
     private static readonly int[] SidecarPorts = [8502, 9090, 15001];
 
@@ -76,6 +78,8 @@ internal static partial class InitSidecarCommand
         {
             if (!taken.Add(port))
                 return $"the local port {port} is given twice";
+            if (port < FirstUnprivilegedPort)
+                return $"the sidecar's unit may not listen on port {port}; give the upstream one from {FirstUnprivilegedPort}";
             if (SidecarPorts.Contains(port))
                 return $"the sidecar itself listens on port {port}; give the upstream another";
         }

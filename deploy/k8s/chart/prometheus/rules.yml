@@ -334,8 +334,9 @@ groups:
 
   - name: konsul-fleet
     rules:
+      # In a job of another name, a target is known by its past metrics.
       - alert: KonsulTargetDown
-        expr: up == 0 and on (job, instance) last_over_time(konsul_build_info[1d])
+        expr: up{job=~"konsul-.+"} == 0 or (up == 0 and on (job, instance) last_over_time(konsul_build_info[1d]))
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -155,6 +155,15 @@ tests:
           - {labels: '{alertname="KonsulPeeringDown"}', value: 1}
           - {labels: '{alertname="KonsulTargetDown"}', value: 1}
 
+  # A proxy that was never scraped.
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="konsul-proxy", instance="p1"}', values: 0x10}
+    promql_expr_test:
+      - eval_time: 6m
+        expr: count by (alertname) (ALERTS{alertstate="firing"})
+        exp_samples: [{labels: '{alertname="KonsulTargetDown"}', value: 1}]
+
   - interval: 5m
     input_series:
       - {series: 'konsul_build_info{instance="s1", version="0.2.0"}', values: 1x80}

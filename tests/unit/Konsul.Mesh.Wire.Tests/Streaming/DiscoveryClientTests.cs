@@ -112,8 +112,10 @@ public sealed class DiscoveryClientTests : IAsyncDisposable
         Assert.Equal((0, 1, "port 9003 is taken"), (listeners.Accepted, listeners.Refused, listeners.LastRefusal));
     }
 
-    [Fact]
-    public async Task Run_ConsumerRefused_RetriesOnANewStream()
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task Run_ConsumerRefused_RetriesOnANewStream_WithoutBeingDisconnected(bool isAskedTo)
     {
         var client = Start();
         var first = await _server.AcceptAsync();
@@ -124,13 +126,12 @@ public sealed class DiscoveryClientTests : IAsyncDisposable
         _refuse = _ => null;
 
         await UntilAsync(() => first.IsAwaited, client);
-        var timers = _time.CreatedTimers;
-        _time.Advance(TimeSpan.FromSeconds(5));
+        if (isAskedTo)
+            client.RetryRejected();
+        _time.Advance(TimeSpan.FromSeconds(isAskedTo ? 1 : 5));
 
-        await UntilPausingAsync(client, timers);
-        Assert.Contains("Resubscribing", client.State.LastError, StringComparison.Ordinal);
-        _time.Advance(BackoffPolicy.Longest);
         var second = await _server.AcceptAsync();
+        Assert.Equal(0, client.State.Disconnects);
         await FeedAsync(second, [Samples.Response(ResourceType.Intentions, Samples.Intentions(false))]);
         Assert.False(client.Snapshot.Intentions.Decide("x").Allowed);
     }

@@ -121,7 +121,8 @@ internal sealed class ProxyFindings(MeshFacts facts)
         var portOwners = proxies.SelectMany(new HostFindings(facts).PortOwners).Take(5).ToList();
         var fix = portOwners.Count == 0
             ? "Correct the cause, such as a port that is in use. `konsulctl proxy diff` shows what the proxy lacks."
-            : "Give the upstream another port. Apps can share one if each runs as its own user, which its sidecar has as `app_user`.";
+            : "Give the upstream another port. Apps can share one if each runs as its own user, which its sidecar has as `app_user`. "
+                + "If they do, run `systemctl reload konsul-sidecar@NAME`.";
         return Finding.Error($"{facts.Names(proxies)} rejected an update and keeps its previous configuration: {reason}", fix) with
         {
             Details = portOwners,

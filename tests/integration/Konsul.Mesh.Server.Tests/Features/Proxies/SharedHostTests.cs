@@ -63,6 +63,19 @@ public sealed class SharedHostTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task SecondSidecarOfAUser_IsReady_WithoutTheListenerThatRoutesByHost()
+    {
+        var outbound = FreePorts.Next();
+        using var ofFirst = new TcpListener(IPAddress.Parse("127.128.16.146"), outbound);
+        ofFirst.Start();
+
+        var second = await StartAsync("web", "--app-user", OtherUser, "--outbound-addr", $"127.0.0.1:{outbound}");
+
+        await second.ReadyAsync();
+        Assert.Equal(HttpStatusCode.Forbidden, (await _client.GetAsync($"http://127.0.0.1:{outbound}/")).StatusCode);
+    }
+
+    [Fact]
     public async Task OtherUser_IsRefusedOnEveryLocalPort_AndToldWhy()
     {
         var outbound = FreePorts.Next();
