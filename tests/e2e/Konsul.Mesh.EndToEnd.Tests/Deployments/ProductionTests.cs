@@ -71,10 +71,12 @@ public sealed partial class ProductionTests
 
         """;
 
-    /// <summary>The old root no longer verifies the servers, and the host has only that one in its ca.pem.</summary>
+    /// <summary>The host's ca.pem has only the first root. That verifies the servers for three days, or until a second rotation.</summary>
     private const string Reboot = """
 
         $ until konsulctl ca status | grep -q retiring; do sleep 1; done
+        $ konsulctl ca rotate --quiet && ssh s1 konsulctl ca roots --pem >mesh/ca.pem
+        $ ssh mon 'sudo tee /etc/prometheus/ca.pem >/dev/null' <mesh/ca.pem
         $ until ! konsulctl raft peers --ca-cert mesh/web/ca.pem >/dev/null 2>&1; do sleep 1; done
         $ ssh app2 'touch /run/before && systemd-run --quiet --on-active 1s --timer-property AccuracySec=1ms systemctl reboot'
         $ until ssh app2 test ! -e /run/before 2>/dev/null; do sleep 1; done
@@ -112,8 +114,7 @@ public sealed partial class ProductionTests
         machines.Workstation.Placeholders["OLD"] = OldToken();
 
         var firstDay = Walkthrough.Read("docs/guides/production.md").Split("## 4.")[0];
-        var jobs = Walkthrough.Read("docs/guides/vms.md")
-            .Replace("ca rotate", "ca rotate --force-without-cross-signing", StringComparison.Ordinal);
+        var jobs = Walkthrough.Read("docs/guides/vms.md");
         jobs = Before(jobs, "## Add workers", "$ sh verify.sh 5\n\n");
         jobs = Before(jobs, "## Add a gateway", "$ sh verify.sh 9\n" + SharedPort);
         jobs = Before(jobs, "## Replace a token", "$ sh verify.sh 11\n$ ssh app1 pidof konsul-proxy >before\n\n");
