@@ -92,7 +92,7 @@ public sealed class DiscoveryService : Wire.V1.Discovery.DiscoveryBase, IAsyncDi
             throw new RpcException(new Status(StatusCode.InvalidArgument, $"node.proxy_id {reason}."));
         }
 
-        var stream = new ProxyStream(shared, first.Node!, visibility, responseStream);
+        var stream = new ProxyStream(shared, first, visibility, responseStream);
         Gate?.Enter(stream.Name.Node, stream.Name.ProxyId, first.HonorsPushback);
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         _streams[stream] = ended.Task;

@@ -4,6 +4,7 @@ using Konsul.Mesh.Model.Identity;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Net;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
+using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.Proxy.Core.Identity;
 using Konsul.Mesh.Proxy.Core.Listeners;
@@ -157,6 +158,8 @@ public sealed class ProxyEngine : IAsyncDisposable
         ];
     }
 
+    public IReadOnlyList<AvoidedEndpoint> FindAvoidedEndpoints() => _parts.Clusters.FindAvoided();
+
     /// <summary>Returns the traffic since the previous call.</summary>
     public CollectedTraffic CollectTraffic() => _parts.Reporting.Collect(_paths.Connections);
 
@@ -255,6 +258,7 @@ public sealed class ProxyEngine : IAsyncDisposable
         _parts.Concurrency.Sweep();
         _parts.Tokens.Sweep();
         _parts.Clusters.Sweep();
+        _parts.Reporting.Sweep(_paths.Connections);
         _paths.ConnectionMemory.Sweep();
     }
 

@@ -19,6 +19,9 @@ namespace Konsul.Mesh.Discovery.Diagnosis;
 /// <summary>Answers questions about one state with the code that translates it for proxies. It ignores their ACL tokens.</summary>
 public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
 {
+    /// <summary>How <see cref="Health"/> ends a reason, after the name of a datacenter.</summary>
+    public const string NoMeshGateway = "has no healthy mesh gateway";
+
     private readonly ResourceCache _cache = new();
     private readonly ConcurrentDictionary<(string, RouteBackend?), List<Endpoint>> _healthy = new();
     private readonly ConcurrentDictionary<string, IntentionPolicy> _policies = new();
@@ -174,8 +177,13 @@ public sealed class UpstreamResolver(StateView view, DiscoveryOptions options)
             return (0, $"the servers of {target.Datacenter} do not respond");
         if (!instances.Any(EndpointsTranslator.IsHealthy))
             return (0, $"{target.Datacenter} has no healthy instance");
+
+        // In the mode local, a call passes the gateways of both datacenters.
+        var farGateways = remote.Services.GetValueOrDefault(RemoteService.GatewaysOf(target.Datacenter));
+        if (target.MeshGateway == RemoteEndpoints.Local && farGateways is { IsDefault: false, IsEmpty: true })
+            return (0, $"{target.Datacenter} {NoMeshGateway}");
         return RemoteEndpoints.Of(view, target, remote, new ServiceVisibility(view, "", null, options, _cache)).IsDefaultOrEmpty
-            ? (0, $"{(target.MeshGateway == "local" ? options.Datacenter : target.Datacenter)} has no healthy mesh gateway")
+            ? (0, $"{(target.MeshGateway == "local" ? options.Datacenter : target.Datacenter)} {NoMeshGateway}")
             : (instances.Count(EndpointsTranslator.IsHealthy), "");
     }
 

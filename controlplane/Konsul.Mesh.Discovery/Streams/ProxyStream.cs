@@ -17,17 +17,19 @@ namespace Konsul.Mesh.Discovery.Streams;
 /// The loop of one stream. It alone touches the session; requests come through a bounded queue, changes through a watch. A slow proxy does
 /// not block others: it gets one response per type at a time, computed from the newest state.
 /// </summary>
-[SuppressMessage("Design", "CA1001", Justification = "The semaphore never creates a wait handle.")]
+[SuppressMessage("Design", "CA1001", Justification = "The semaphore never creates a wait handle, and RunAsync disposes the rest.")]
 internal sealed class ProxyStream(
-    StreamContext context, ProxyNode proxy, EndpointVisibility visibility, IServerStreamWriter<DeltaResponse> writer)
+    StreamContext context, DeltaRequest first, EndpointVisibility visibility, IServerStreamWriter<DeltaResponse> writer)
 {
     private const int QueuedRequests = 32;
 
     private static readonly WriteOptions Buffered = new(WriteFlags.BufferHint);
 
-    private readonly SubscriberSession _session = new(proxy.MaxResourceBytes);
+    private readonly ProxyNode _proxy = first.Node;
+    private readonly StreamSubscriptions _subscribed = new(context, visibility, first);
     private readonly DateTimeOffset _since = context.Time.GetUtcNow();
-    private readonly string _node = ProxyNodes.Resolve(context.Store.View, proxy.Node, proxy.ProxyId, context.Options.NodeName, proxy.Host);
+    private readonly string _node =
+        ProxyNodes.Resolve(context.Store.View, first.Node.Node, first.Node.ProxyId, context.Options.NodeName, first.Node.Host);
     private readonly Channel<DeltaRequest> _requests = Channel.CreateBounded<DeltaRequest>(QueuedRequests);
     private readonly SemaphoreSlim _writeLock = new(1);
     private volatile bool _isAccepted;
@@ -38,16 +40,10 @@ internal sealed class ProxyStream(
     private volatile SettingsReport _settings = new();
     private volatile SyncPoint? _syncPoint;
 
-    /// <summary>Null for a proxy that does not support the directory.</summary>
-    private DirectorySubscription? _directory;
-
-    /// <summary>Null for a proxy that does not show revision names.</summary>
-    private RevisionSubscription? _revisions;
-
     /// <summary>The version of the trust bundle that the proxy has accepted; null before. From any thread.</summary>
     public string? HeldTrustBundle => _trustBundle;
 
-    public (string Node, string ProxyId) Name => (_node, proxy.ProxyId);
+    public (string Node, string ProxyId) Name => (_node, _proxy.ProxyId);
 
     /// <summary>Whether the proxy has accepted every change that has been announced to the stream. From any thread.</summary>
     public bool IsSynced => _syncPoint is { Holds: true };
@@ -57,39 +53,37 @@ internal sealed class ProxyStream(
         var translation = _translation;
         var wanted = translation?.Resources ?? ResourceSet.Empty;
         var errors = _settings.Errors.ToLookup(error => error.Kind == Model.Snapshots.SettingError.XdsNack);
+        var directory = _subscribed.DescribeDirectory();
         return new ConnectedProxy(
-            proxy.ProxyId, _node, translation?.Service ?? "", proxy.Version, _since,
+            _proxy.ProxyId, _node, translation?.Service ?? "", _proxy.Version, _since,
             [
-                .. _session.Types.Select(t => new ConnectedProxyType(
+                .. _subscribed.Resources.Types.Select(t => new ConnectedProxyType(
                     ResourceKinds.Label(t.Type), t.Sent, t.Acked, t.Nacked, t.LastNackError,
                     wanted.Of(t.Type).OrderBy(r => r.Key, StringComparer.Ordinal)
                         .Select(r => KeyValuePair.Create(r.Key, r.Value.Version)))),
-                .. _directory?.Describe() is { } directory ? [directory] : Array.Empty<ConnectedProxyType>(),
+                .. directory.Type is { } type ? [type] : Array.Empty<ConnectedProxyType>(),
                 .. errors[true].Take(1).Select(nack => new ConnectedProxyType("xds", 1, 0, 1, $"{nack.Setting}: {nack.Reason}", [])),
             ])
         {
-            Features = [.. ProxyFeatures.Current.Where(proxy.Features.Contains)],
-            AdminAddress = proxy.AdminAddress,
-            MetricsAddress = proxy.MetricsAddress,
+            Features = [.. ProxyFeatures.Current.Where(_proxy.Features.Contains)],
+            AdminAddress = _proxy.AdminAddress,
+            MetricsAddress = _proxy.MetricsAddress,
             TokenAccessor = visibility.TokenAccessor,
             SettingErrors = [.. errors[false]],
-            UnreadableClusters = (translation?.Unreadable ?? []).Union(_directory?.Unreadable ?? []),
+            UnreadableClusters = (translation?.Unreadable ?? []).Union(directory.Unreadable),
             UnreadableServices = UnreadableServices.Of(context.Store.View, translation),
-            LoadedServices = _directory?.Loaded ?? [],
+            LoadedServices = directory.Loaded,
         };
     }
 
     /// <summary>
     /// Runs until the proxy disconnects, is deregistered or violates the protocol. Throws unless the proxy closed its side.
     /// </summary>
-    public async Task RunAsync(DeltaRequest first, IAsyncStreamReader<DeltaRequest> reader, CancellationToken cancellation)
+    public async Task RunAsync(DeltaRequest opening, IAsyncStreamReader<DeltaRequest> reader, CancellationToken cancellation)
     {
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        using var directory = _directory =
-            first.Directory is { } held ? new DirectorySubscription(context, held.Digests, proxy.MaxResourceBytes) : null;
-        using var revisions = _revisions =
-            first.Revisions is { } shown ? new RevisionSubscription(context, visibility, directory, shown.Names) : null;
-        var reading = ReadAsync(first, reader, ended.Token);
+        using var subscribed = _subscribed;
+        var reading = ReadAsync(opening, reader, ended.Token);
         try
         {
             await AwaitRegistrationAsync(ended.Token);
@@ -104,11 +98,11 @@ internal sealed class ProxyStream(
         }
     }
 
-    private async Task ReadAsync(DeltaRequest first, IAsyncStreamReader<DeltaRequest> reader, CancellationToken cancellation)
+    private async Task ReadAsync(DeltaRequest opening, IAsyncStreamReader<DeltaRequest> reader, CancellationToken cancellation)
     {
         try
         {
-            await _requests.Writer.WriteAsync(first, cancellation);
+            await _requests.Writer.WriteAsync(opening, cancellation);
             while (await reader.MoveNext(cancellation))
             {
                 if (reader.Current.Settings is { } settings)
@@ -135,7 +129,7 @@ internal sealed class ProxyStream(
         var started = context.Time.GetTimestamp();
         while (true)
         {
-            using var watch = context.Store.Watch(ProxyTranslator.RegistrationTopics(_node, proxy.ProxyId).Concat(visibility.Topics));
+            using var watch = context.Store.Watch(ProxyTranslator.RegistrationTopics(_node, _proxy.ProxyId).Concat(visibility.Topics));
             if (Adopt(await context.Pushes.RunAsync(PushPriority.Normal, Translate, cancellation)))
             {
                 return;
@@ -144,22 +138,23 @@ internal sealed class ProxyStream(
             var left = context.Options.RegistrationWait - context.Time.GetElapsedTime(started);
             if (left <= TimeSpan.Zero || !await watch.WaitAsync(left, context.Time, cancellation))
             {
-                throw new RpcException(new Status(StatusCode.NotFound, $"No sidecar \"{proxy.ProxyId}\" is registered on node \"{_node}\"."));
+                var reason = $"No sidecar \"{_proxy.ProxyId}\" is registered on node \"{_node}\".";
+                throw new RpcException(new Status(StatusCode.NotFound, reason));
             }
         }
     }
 
     private ProxyTranslation? Translate() => ProxyTranslator.Translate(
-        context.Store.View, _node, proxy.ProxyId, context.Options, context.Cache, visibility.GetAccess(), context.Remote.View,
-        supportsDirectory: _directory is not null);
+        context.Store.View, _node, _proxy.ProxyId, context.Options, context.Cache, visibility.GetAccess(), context.Remote.View,
+        supportsDirectory: _subscribed.HasDirectory);
 
     private async Task PushAsync(CancellationToken cancellation)
     {
-        using var tracker = new TranslationTracker(context, _node, proxy.ProxyId, visibility, supportsDirectory: _directory is not null);
+        using var tracker = new TranslationTracker(context, _node, _proxy.ProxyId, visibility, _subscribed.HasDirectory);
         var update = () => Update(tracker);
 
         // The first that has something pending sets the priority of an update.
-        List<ISubscription> subscriptions = [.. new ISubscription?[] { tracker, _directory, _revisions }.OfType<ISubscription>()];
+        List<ISubscription> subscriptions = [tracker, .. _subscribed.Optional];
         Task requested = Task.CompletedTask;
         while (await ProcessRequestsAsync(cancellation))
         {
@@ -169,12 +164,12 @@ internal sealed class ProxyStream(
             var pending = subscriptions.Select(subscription => subscription.Pending).FirstOrDefault(priority => priority is not null);
             var responses = pending is { } priority
                 ? await context.Pushes.RunAsync(priority, update, cancellation)
-                : NextResources();
+                : _subscribed.NextResources(_translation!);
             await SendAsync(responses, started, cancellation);
 
             // An update that changed no resource brings no ACK.
             await SendRevisionsAsync(cancellation);
-            MarkIfSynced(tracker);
+            _syncPoint = _subscribed.SyncPointOf(tracker, _translation!, _syncPoint);
             requested = requested.IsCompleted ? _requests.Reader.WaitToReadAsync(cancellation).AsTask() : requested;
             await Task.WhenAny([requested, .. subscriptions.Select(subscription => subscription.Changed).OfType<Task>()]);
             cancellation.ThrowIfCancellationRequested();
@@ -183,29 +178,13 @@ internal sealed class ProxyStream(
         }
     }
 
-    /// <summary>Keeps an existing point, so that a probe of an idle proxy allocates nothing.</summary>
-    private void MarkIfSynced(TranslationTracker tracker)
-    {
-        var isDirectoryApplied = _directory is null or { IsApplied: true, Pending: null or PushPriority.Background };
-        var isApplied = isDirectoryApplied && tracker.IsCurrent && _session.IsApplied(_translation!.Resources);
-        _syncPoint = isApplied ? _syncPoint ?? new(tracker.Watches, _directory?.WatchForUrgentChange()) : null;
-    }
-
     private IReadOnlyList<DeltaResponse> Update(TranslationTracker tracker)
     {
         _syncPoint = null;
-        var index = _revisions is null ? null : context.Revisions.Get();
-        if (!tracker.IsCurrent && !Adopt(tracker.Update(_translation!)))
-        {
-            throw new RpcException(new Status(StatusCode.NotFound, $"The sidecar \"{proxy.ProxyId}\" was deregistered."));
-        }
-
-        var page = _directory?.Next(_translation!, tracker.Access);
-        _revisions?.Update(index!, _translation!);
-        return page is null ? NextResources() : [page, .. NextResources()];
+        return _subscribed.Update(tracker, () => tracker.IsCurrent || Adopt(tracker.Update(_translation!))
+            ? _translation!
+            : throw new RpcException(new Status(StatusCode.NotFound, $"The sidecar \"{_proxy.ProxyId}\" was deregistered.")));
     }
-
-    private IReadOnlyList<DeltaResponse> NextResources() => _directory is { IsWarming: true } ? [] : _session.Next(_translation!.Resources);
 
     private bool Adopt(ProxyTranslation? translation)
     {
@@ -231,9 +210,7 @@ internal sealed class ProxyStream(
                 continue;
             }
 
-            var breach = request.Type == ResourceType.Directory && _directory is not null
-                ? _directory.Take(request, out var isNack)
-                : _session.Take(request, out isNack);
+            var breach = _subscribed.Take(request, out var isNack);
             if (breach is not null)
             {
                 throw new RpcException(new Status(StatusCode.InvalidArgument, breach));
@@ -244,12 +221,12 @@ internal sealed class ProxyStream(
                 context.Meter.Nacked(request.Type);
                 context.Log.LogWarning(
                     "{Proxy} rejected a {Type} configuration update: {Error}",
-                    proxy.ProxyId, ResourceKinds.Label(request.Type), request.Error.Message);
+                    _proxy.ProxyId, ResourceKinds.Label(request.Type), request.Error.Message);
             }
         }
 
         _trustBundle = context.Store.View.Ca is { } ca
-            ? _session.HeldVersion(ResourceType.TrustBundle, TrustDomain.ForCluster(ca.ClusterId).Name)
+            ? _subscribed.Resources.HeldVersion(ResourceType.TrustBundle, TrustDomain.ForCluster(ca.ClusterId).Name)
             : null;
         return !_requests.Reader.Completion.IsCompleted;
     }
@@ -270,14 +247,12 @@ internal sealed class ProxyStream(
     }
 
     private Task SendRevisionsAsync(CancellationToken cancellation) =>
-        _revisions is { HasNews: true } && _directory?.IsApplied != false && _session.IsApplied(_translation!.Resources)
-            ? WriteAsync(_revisions.Send(), null, cancellation)
-            : Task.CompletedTask;
+        _subscribed.NextRevisions(_translation!) is { } names ? WriteAsync(names, null, cancellation) : Task.CompletedTask;
 
     private Task EchoAsync(DeltaRequest probe, CancellationToken cancellation)
     {
         var echo = new DeltaResponse { Nonce = probe.Nonce, HasLeader = context.Options.HasLeader() };
-        echo.SendsRevisions = _revisions is not null;
+        echo.SendsRevisions = _subscribed.HasRevisions;
         return WriteAsync(echo, null, cancellation);
     }
 

@@ -1,4 +1,5 @@
 using System.Collections.ObjectModel;
+using System.Text.Json.Serialization;
 
 namespace Konsul.Mesh.Contracts.Traffic;
 
@@ -48,6 +49,10 @@ public sealed record CallStats
 
     /// <summary>This counts the TCP connections that are still open. It is null in those rows of a breakdown that cannot know it.</summary>
     public long? OpenConnections { get; set; }
+
+    /// <summary>This is the latency of the TCP connections. It is left out if they had no turn and no client is waiting.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public TurnStats? Turns { get; set; }
 
     /// <summary>This counts the bytes that the callers sent.</summary>
     public long RequestBytes { get; set; }

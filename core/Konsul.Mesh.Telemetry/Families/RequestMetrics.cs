@@ -25,6 +25,10 @@ public sealed class RequestMetrics
             "konsul.mesh.request.body.size", "By", "Size of request bodies.", Buckets.Sizes, SizeLabels);
         ResponseSize = registry.Histogram(
             "konsul.mesh.response.body.size", "By", "Size of response bodies.", Buckets.Sizes, SizeLabels);
+        Received = registry.Counter(
+            "konsul.mesh.http.received", "By", "Bytes of request bodies and WebSockets from the client, also of open streams.", SizeLabels);
+        Sent = registry.Counter(
+            "konsul.mesh.http.sent", "By", "Bytes of response bodies and WebSockets to the client, also of open streams.", SizeLabels);
     }
 
     internal CounterFamily Requests { get; }
@@ -34,6 +38,10 @@ public sealed class RequestMetrics
     internal HistogramFamily RequestSize { get; }
 
     internal HistogramFamily ResponseSize { get; }
+
+    internal CounterFamily Received { get; }
+
+    internal CounterFamily Sent { get; }
 
     /// <summary>Resolves the series of one pair of services. Keep the result per connection or route.</summary>
     public RequestRecorder For(TrafficLabels labels) => new(this, labels);

@@ -13,6 +13,8 @@ public sealed class RequestRecorder
     private readonly TrafficLabels _labels;
     private readonly Histogram.Child _requestSize;
     private readonly Histogram.Child _responseSize;
+    private readonly Counter.Child _received;
+    private readonly Counter.Child _sent;
 
     // Keyed by status, gRPC status and flag packed together: a few entries in practice, bounded by the ranges below.
     private readonly ConcurrentDictionary<int, (Counter.Child Requests, Histogram.Child Duration)> _outcomes = new();
@@ -21,8 +23,20 @@ public sealed class RequestRecorder
     {
         _metrics = metrics;
         _labels = labels;
-        _requestSize = metrics.RequestSize.Lease(_lease, labels.ReporterText, labels.SourceService, labels.DestinationService);
-        _responseSize = metrics.ResponseSize.Lease(_lease, labels.ReporterText, labels.SourceService, labels.DestinationService);
+        string[] ends = [labels.ReporterText, labels.SourceService, labels.DestinationService];
+        _requestSize = metrics.RequestSize.Lease(_lease, ends);
+        _responseSize = metrics.ResponseSize.Lease(_lease, ends);
+        _received = metrics.Received.Lease(_lease, ends);
+        _sent = metrics.Sent.Lease(_lease, ends);
+    }
+
+    /// <summary>Call it as bytes flow, so that long streams are seen before they end.</summary>
+    public void AddBytes(long received, long sent)
+    {
+        if (received > 0)
+            _received.Inc(received);
+        if (sent > 0)
+            _sent.Inc(sent);
     }
 
     /// <param name="status">HTTP status; 0 when no response was sent. Outside 100-599 it counts as 0.</param>

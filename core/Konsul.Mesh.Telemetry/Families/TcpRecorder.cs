@@ -18,6 +18,8 @@ public sealed class TcpRecorder
         _labels = labels;
         _opened = metrics.Opened(_lease, labels);
         _closed = metrics.Closed(_lease, labels);
+        TurnLabels = TcpMetrics.TurnValues(labels);
+        Turns = metrics.Turns(_lease, TurnLabels);
         Sent = metrics.Sent(_lease, labels);
         Received = metrics.Received(_lease, labels);
     }
@@ -27,6 +29,11 @@ public sealed class TcpRecorder
 
     /// <summary>Bytes from the client.</summary>
     public Counter.Child Received { get; }
+
+    /// <summary>In seconds.</summary>
+    public Histogram.Child Turns { get; }
+
+    internal string[] TurnLabels { get; }
 
     public void Opened() => _opened.Inc();
 

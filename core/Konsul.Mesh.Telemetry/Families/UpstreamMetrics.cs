@@ -1,3 +1,4 @@
+using Konsul.Mesh.Model;
 using Konsul.Mesh.Telemetry.Metrics;
 
 namespace Konsul.Mesh.Telemetry.Families;
@@ -5,6 +6,7 @@ namespace Konsul.Mesh.Telemetry.Families;
 /// <summary>A caller's view of its clusters: <c>konsul_proxy_upstream_*</c>.</summary>
 public sealed class UpstreamMetrics
 {
+    private readonly MetricRegistry _registry;
     private readonly GaugeFamily _active;
     private readonly GaugeFamily _pending;
     private readonly GaugeFamily _healthy;
@@ -18,6 +20,7 @@ public sealed class UpstreamMetrics
 
     internal UpstreamMetrics(MetricRegistry registry)
     {
+        _registry = registry;
         _active = registry.Gauge(
             "konsul.proxy.upstream.active", "{request}", "Active requests and TCP connections to a cluster.", "cluster");
         _pending = registry.Gauge(
@@ -51,6 +54,17 @@ public sealed class UpstreamMetrics
             _connectDuration.Lease(lease, cluster))
         { Lease = lease, Redirected = _redirected.With(cluster) };
     }
+
+    /// <param name="read">The service is qualified.</param>
+    public IDisposable ObserveAvoided(Func<IEnumerable<(string Service, string Endpoint, string Reason)>> read) =>
+        _registry.ObservableGauge(
+            "konsul.proxy.upstream.avoided", "{instance}", "1 for each endpoint that this caller avoids, although it passes its checks.",
+            ["destination_namespace", "destination_service", "destination_instance", "reason"],
+            sink =>
+            {
+                foreach (var (service, endpoint, reason) in read())
+                    sink.Observe(1, QualifiedName.NamespaceOf(service), QualifiedName.NameOf(service), endpoint, reason);
+            });
 
     /// <summary>Call when the cluster leaves the configuration.</summary>
     public void Remove(string cluster)

@@ -13,6 +13,7 @@ internal sealed class ReportingModule : IDisposable
     private readonly AccessLog _accessLog;
     private readonly IdentityState _identity;
     private readonly TimeProvider _time;
+    private readonly IDisposable[] _waitMetrics;
     private long _lastCollection;
 
     public ReportingModule(EngineContext context, IdentityState identity)
@@ -21,6 +22,7 @@ internal sealed class ReportingModule : IDisposable
         _time = context.Time;
         _accessLog = new AccessLog(context.Metrics.Registry);
         Reporter = new RequestReporter(_accessLog, context.Metrics, context.Options, context.Time);
+        _waitMetrics = context.Metrics.Tcp.ObserveWaits(Reporter.Sessions.FindWaiting);
     }
 
     public RequestReporter Reporter { get; }
@@ -33,6 +35,7 @@ internal sealed class ReportingModule : IDisposable
         lock (_collecting)
         {
             Reporter.RecordOpenRequests(connections, _lastCollection);
+            Reporter.Sessions.ReportProgress(endsInterval: true);
             _lastCollection = _time.GetTimestamp();
             return Reporter.Edges?.Collect(_identity.Current?.Identity.Id.Datacenter) ?? new CollectedTraffic([], 0);
         }
@@ -44,11 +47,24 @@ internal sealed class ReportingModule : IDisposable
         {
             // Only the end of the interval counts the requests that were open throughout it.
             Reporter.RecordOpenRequests(connections, intervalStart: long.MinValue);
-            Reporter.Edges?.CountUnanswered();
+            Reporter.Sessions.ReportProgress(endsInterval: false);
+        }
+    }
+
+    /// <summary>Call it every second. Without traffic reports, nothing else brings the bytes of open streams to the metrics.</summary>
+    public void Sweep(IEnumerable<ConnectionState> connections)
+    {
+        if (Reporter.Edges is null)
+        {
+            Reporter.RecordOpenRequests(connections, intervalStart: long.MinValue);
         }
     }
 
     public IEnumerable<SettingError> FindSettingErrors() => _accessLog.FindError() is { } error ? [error] : [];
 
-    public void Dispose() => _accessLog.Dispose();
+    public void Dispose()
+    {
+        Array.ForEach(_waitMetrics, metric => metric.Dispose());
+        _accessLog.Dispose();
+    }
 }

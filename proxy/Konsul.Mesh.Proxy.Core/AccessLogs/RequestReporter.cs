@@ -29,6 +29,7 @@ internal sealed class RequestReporter
     {
         (_accessLog, _instanceId, Time) = (accessLog, options.InstanceId, time);
         Edges = options.ReportTraffic ? new EdgeCollector(options.ReportPaths) : null;
+        Sessions = new OpenSessions(time);
         Taps = new TapManager(options.ReportPaths, time);
         _lanes = [.. Enum.GetNames<Lane>().Select(lane => metrics.Lanes.Requests(lane.ToLowerInvariant()))];
         _fallbacks =
@@ -37,6 +38,8 @@ internal sealed class RequestReporter
 
     /// <summary>Null when traffic is not reported.</summary>
     public EdgeCollector? Edges { get; }
+
+    public OpenSessions Sessions { get; }
 
     public TapManager Taps { get; }
 
@@ -51,12 +54,12 @@ internal sealed class RequestReporter
         var (request, connection, isGrpc) = (ended.Request, ended.Request.Connection, ended.GrpcStatus is not null);
         var (called, result) = (ended.Called, ResultOf(ended));
         var latency = ended.StreamLatency ?? ended.Duration;
+        var (received, sent) = ended.UnreportedBytes;
 
         // A terminating gateway reports the peer's call to the external service, and not its own.
         var edge = Edges is null ? null : (connection.Traffic ?? called?.Traffic)?.HttpEdge(Edges, isGrpc);
         if (edge is not null)
         {
-            var (received, sent) = (ended.BytesReceived - ended.ReportedBytes.Received, ended.BytesSent - ended.ReportedBytes.Sent);
             var sample = new RequestSample(result, ended.Flag, latency, received, sent)
             {
                 Outcomes = OutcomesOf(ended, result),
@@ -80,8 +83,9 @@ internal sealed class RequestReporter
 
         // After a failover to another service, the metrics still name the one that was asked for.
         var labeled = called?.Model.Config.Service == ended.Cluster?.Model.Config.Service ? called : ended.Cluster;
-        (labeled?.Traffic ?? connection.Traffic)?.Http(isGrpc)
-            .Record(ended.Status, ended.Flag, latency, ended.BytesReceived, ended.BytesSent, ended.GrpcStatus);
+        var metrics = (labeled?.Traffic ?? connection.Traffic)?.Http(isGrpc);
+        metrics?.Record(ended.Status, ended.Flag, latency, ended.BytesReceived, ended.BytesSent, ended.GrpcStatus);
+        metrics?.AddBytes(received, sent);
         _lanes[(int)ended.Lane].Inc();
     }
 
@@ -126,12 +130,7 @@ internal sealed class RequestReporter
     /// <param name="intervalStart">A timestamp.</param>
     public void RecordOpenRequests(IEnumerable<ConnectionState> connections, long intervalStart)
     {
-        if (Edges is not { } edges)
-        {
-            return;
-        }
-
-        Action<IActiveRequest> record = active => RecordOpenRequest(edges, active, intervalStart);
+        Action<IActiveRequest> record = active => RecordOpenRequest(active, intervalStart);
         foreach (var connection in connections)
         {
             connection.Requests.ForEach(record);
@@ -199,15 +198,21 @@ internal sealed class RequestReporter
         _ => CallResult.Success,
     };
 
-    private void RecordOpenRequest(EdgeCollector edges, IActiveRequest active, long intervalStart)
+    private void RecordOpenRequest(IActiveRequest active, long intervalStart)
     {
         var open = active.Describe();
         var peer = open.Request.Connection.Traffic;
         var spansInterval = peer is not null && open.Started < intervalStart;
-        var becomesOverdue = !active.IsOverdue && Time.GetElapsedTime(open.Started) >= OverdueAfter;
-        var bytes = active.TakeUnreportedBytes();
+        var isOld = Time.GetElapsedTime(open.Started) >= OverdueAfter;
+        var becomesOverdue = isOld && !active.IsOverdue;
+        var bytes = isOld || open.StreamingSince is not null ? active.TakeUnreportedBytes() : default;
+        if (bytes != default)
+        {
+            (open.Called?.Traffic ?? peer)?.Http(open.IsGrpc).AddBytes(bytes.Received, bytes.Sent);
+        }
+
         var hasNews = spansInterval || becomesOverdue || bytes != default;
-        if (!hasNews || (peer ?? open.Called?.Traffic)?.HttpEdge(edges, open.IsGrpc) is not { } edge)
+        if (!hasNews || Edges is null || (peer ?? open.Called?.Traffic)?.HttpEdge(Edges, open.IsGrpc) is not { } edge)
         {
             return;
         }

@@ -10,8 +10,17 @@ using Konsul.Mesh.Telemetry.Families;
 namespace Konsul.Mesh.Proxy.Core.AccessLogs;
 
 /// <summary>Records one proxied TCP connection in the metrics, the traffic report, the access log and taps.</summary>
+/// <remarks>
+/// It times turns without reading the payload: bytes from the client begin or restart a wait, and the server's next ones end it. Not every
+/// protocol takes turns, so they are only reported, and never count for or against an endpoint.
+/// </remarks>
 internal sealed class TcpSession : IRelayTraffic
 {
+    private const long NotWaiting = long.MinValue;
+
+    /// <summary>A connection that this many reports find without any response has waited for a whole interval.</summary>
+    private const int OverdueAtReports = 2;
+
     private readonly RequestReporter _reporter;
     private readonly TrafficRecorders _recorders;
     private readonly ListenerState _listener;
@@ -20,7 +29,10 @@ internal sealed class TcpSession : IRelayTraffic
     private EdgeState? _edge;
     private long _received;
     private long _sent;
-    private long _responseTicket;
+    private ByteCursor _reported;
+    private long _waitingSince = NotWaiting;
+    private int _unansweredReports;
+    private bool _isEstablished;
     private bool _isObserved;
     private bool _isCut;
 
@@ -63,31 +75,80 @@ internal sealed class TcpSession : IRelayTraffic
     /// </summary>
     public bool IsAbandoned { get; set; }
 
+    /// <summary>
+    /// Counts the connection as opened, once, for the subset and datacenter that serve it. After a failover to another service, the metrics
+    /// still name the one that was asked for.
+    /// </summary>
+    public TcpRecorder Metrics => _metrics ?? OpenMetrics();
+
+    private bool IsUnanswered => _sent == 0 && _received > 0;
+
     /// <summary>Reports the connection as open. Until then it may still fail to connect, fail over or turn out to be HTTP.</summary>
     public void Establish()
     {
-        OpenMetrics();
+        _metrics = Metrics;
+        _isEstablished = true;
         _edge = IsAbandoned ? null : FindEdge();
         _edge?.OpenConnection();
-        _edge?.AddBytes(_received, _sent, ref _responseTicket);
+        _reporter.Sessions.Add(this);
     }
 
     public void AddReceived(int bytes)
     {
         _received += bytes;
-        OpenMetrics().Received.Inc(bytes);
-        _edge?.AddBytes(bytes, 0, ref _responseTicket);
+        Metrics.Received.Inc(bytes);
+
+        // These were read before the relay began, to detect the protocol.
+        if (!_isEstablished && bytes > 0)
+        {
+            BeginWait();
+        }
     }
 
     public void AddSent(int bytes)
     {
         Observe(Outcome.Success);
         _sent += bytes;
-        OpenMetrics().Sent.Inc(bytes);
-        _edge?.AddBytes(0, bytes, ref _responseTicket);
+        Metrics.Sent.Inc(bytes);
     }
 
-    public void Inspect(ReadOnlySpan<byte> chunk, bool isFromClient) => Responses?.Inspect(chunk, isFromClient);
+    public void Inspect(ReadOnlySpan<byte> chunk, bool isFromClient)
+    {
+        Responses?.Inspect(chunk, isFromClient);
+        if (isFromClient)
+        {
+            BeginWait();
+        }
+        else if (Interlocked.Exchange(ref _waitingSince, NotWaiting) is not NotWaiting and var since)
+        {
+            var seconds = _reporter.Time.GetElapsedTime(since).TotalSeconds;
+            Metrics.Turns.Observe(seconds);
+            _edge?.RecordTurn(seconds);
+        }
+    }
+
+    /// <returns>Null unless the client has sent last.</returns>
+    public TimeSpan? WaitAt(long now)
+    {
+        var since = Volatile.Read(ref _waitingSince);
+        return since == NotWaiting ? null : _reporter.Time.GetElapsedTime(since, Math.Max(now, since));
+    }
+
+    /// <summary>Adds the bytes so far to the traffic report, and counts a connection that has had no response for long, once.</summary>
+    /// <param name="endsInterval">Only then does the report get the current wait.</param>
+    public void ReportProgress(long now, bool endsInterval)
+    {
+        ReportBytes(_edge);
+        if (IsUnanswered && ++_unansweredReports == OverdueAtReports)
+        {
+            _edge?.AddOutcomes(new(Overdue: 1, Unanswered: 1));
+        }
+
+        if (endsInterval && WaitAt(now) is { } wait)
+        {
+            _edge?.RecordWait(wait);
+        }
+    }
 
     /// <summary>A reset before the upstream's first byte is a failure. A later one is only a cut: some protocols close so.</summary>
     public void RecordUpstreamEnd(bool isReset, bool isExpected)
@@ -113,22 +174,26 @@ internal sealed class TcpSession : IRelayTraffic
     {
         if (endpoint.Cluster.IsHeld && _reporter.Edges is { } edges)
         {
-            var ticket = 0L;
-            endpoint.Cluster.Traffic.TcpEdge(edges)
-                .CloseConnection(wasOpened: false, CallResult.Error, ResponseFlag.UF, endpoint.Endpoint.Id, ref ticket);
+            var edge = endpoint.Cluster.Traffic.TcpEdge(edges);
+            edge.CloseConnection(wasOpened: false, CallResult.Error, ResponseFlag.UF, endpoint.Endpoint.Id);
         }
     }
 
     /// <param name="isHttp">Whether protocol detection found HTTP, whose requests are reported and logged instead.</param>
     public void End(bool isHttp = false)
     {
+        if (_isEstablished)
+        {
+            _reporter.Sessions.Remove(this);
+        }
+
         var flag = Connection switch
         {
             { Denied: true } => ResponseFlag.INT,
             { IsEvicted: true } => ResponseFlag.REJ,
             _ => Flag,
         };
-        OpenMetrics().Closed(flag);
+        Metrics.Closed(flag);
         if (isHttp)
         {
             return;
@@ -146,9 +211,10 @@ internal sealed class TcpSession : IRelayTraffic
             ResponseFlag.INT => CallResult.Denied,
             _ => CallResult.Error,
         };
-        if (_edge is null)
+        ReportBytes(edge);
+        if (IsUnanswered && result == CallResult.Success && _unansweredReports < OverdueAtReports)
         {
-            edge?.AddBytes(_received, _sent);
+            _edge?.AddOutcomes(new(Overdue: _unansweredReports, Unanswered: 1));
         }
 
         if (_isCut && flag == ResponseFlag.None)
@@ -156,7 +222,7 @@ internal sealed class TcpSession : IRelayTraffic
             edge?.AddOutcomes(new(Cut: 1));
         }
 
-        edge?.CloseConnection(wasOpened: _edge is not null, result, flag, Endpoint?.Endpoint.Id, ref _responseTicket);
+        edge?.CloseConnection(wasOpened: _edge is not null, result, flag, Endpoint?.Endpoint.Id);
         if (_reporter.NeedsEntries)
         {
             var entry = _reporter.CreateEntry(_listener, Remote, _reporter.Time.GetElapsedTime(_started), flag) with
@@ -172,20 +238,30 @@ internal sealed class TcpSession : IRelayTraffic
         }
     }
 
-    /// <summary>
-    /// Counts the connection as opened, once, for the subset and datacenter that serve it. After a failover to another service, the metrics
-    /// still name the one that was asked for.
-    /// </summary>
     private TcpRecorder OpenMetrics()
     {
-        if (_metrics is null)
-        {
-            var isSameService = Endpoint is not null && Endpoint.Cluster.Model.Config.Service == Cluster?.Model.Config.Service;
-            _metrics = (isSameService ? Endpoint!.Cluster.Traffic : _recorders).Tcp;
-            _metrics.Opened();
-        }
-
+        var isSameService = Endpoint is not null && Endpoint.Cluster.Model.Config.Service == Cluster?.Model.Config.Service;
+        _metrics = (isSameService ? Endpoint!.Cluster.Traffic : _recorders).Tcp;
+        _metrics.Opened();
         return _metrics;
+    }
+
+    /// <summary>A connection through a mesh gateway may carry many calls at once, so it has no turns.</summary>
+    private void BeginWait()
+    {
+        if (!_listener.Model.IsSniPassthrough)
+        {
+            Volatile.Write(ref _waitingSince, _reporter.Time.GetTimestamp());
+        }
+    }
+
+    private void ReportBytes(EdgeState? edge)
+    {
+        var bytes = _reported.Advance(new ByteCounts(Volatile.Read(ref _received), Volatile.Read(ref _sent)));
+        if (bytes != default)
+        {
+            edge?.AddBytes(bytes.Received, bytes.Sent);
+        }
     }
 
     /// <summary>Only the first outcome of a connection counts for outlier detection.</summary>

@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using Konsul.Mesh.Model;
 using Konsul.Mesh.Model.Snapshots;
 using Konsul.Mesh.Proxy.Core.Identity;
-using Konsul.Mesh.Proxy.Core.LoadBalancing;
 using Microsoft.Extensions.Logging;
 
 namespace Konsul.Mesh.Proxy.Core.Clusters;
@@ -52,13 +51,14 @@ internal sealed class ActiveHealthChecks(
 
         if (healthy)
         {
-            excluded.Return(endpoint, ExclusionReason.Unhealthy | ExclusionReason.Ejected);
+            endpoint.Health.OnCheckPassed();
         }
         else
         {
-            excluded.Add(endpoint, ExclusionReason.Unhealthy);
+            endpoint.Health.OnCheckFailed();
         }
 
+        excluded.Update(endpoint);
         cluster.Republish();
         log.LogInformation(
             "{Cluster}: {Endpoint} {Change}.", cluster.Model.Config.Name, endpoint.Endpoint.Id,
@@ -69,11 +69,8 @@ internal sealed class ActiveHealthChecks(
     {
         foreach (var endpoint in cluster.Model.Endpoints)
         {
-            if (!endpoint.Checks.IsHealthy)
-            {
-                excluded.Return(endpoint, ExclusionReason.Unhealthy);
-            }
-
+            endpoint.Health.OnCheckRemoved();
+            excluded.Update(endpoint);
             endpoint.Checks.Reset();
         }
 

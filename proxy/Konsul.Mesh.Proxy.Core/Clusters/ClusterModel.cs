@@ -55,7 +55,7 @@ internal sealed record ClusterModel
     /// <returns>Null when no eligible, untried endpoint is left.</returns>
     public EndpointState? Pick(in Candidates request)
     {
-        if (Healthy == 0 && !request.Panic && !request.AllowsEjected)
+        if (Healthy == 0 && request is { Tolerated.Eligibility: Eligibility.Eligible, Excluded: not Eligibility.Eligible })
         {
             return null;
         }
@@ -78,7 +78,7 @@ internal sealed record ClusterModel
             }
 
             var from = request with { Loads = Loads.AsSpan(tier.Start, tier.Count), SlowStart = SlowStart };
-            var picked = Pick(tier.Policy, from, isUsual: request.Tolerated == usual);
+            var picked = Pick(tier.Policy, from, isUsual: request.Tolerated.Suspicion == usual);
             if (picked >= 0)
             {
                 return tier.Start + picked;
@@ -99,7 +99,7 @@ internal sealed record ClusterModel
             return picked;
         }
 
-        var responsive = tier with { Tolerated = Suspicion.None };
+        var responsive = tier with { Tolerated = tier.Tolerated with { Suspicion = Suspicion.None } };
         var any = responsive.Search();
         return any < 0 ? picked : policy.Pick(responsive) is >= 0 and var better ? better : any;
     }

@@ -141,7 +141,7 @@ internal class ClusterState
 
     public ulong? HashOf(EndPoint? client) => _model.Hash?.OfConnection(client);
 
-    /// <summary>Picks the least suspect endpoint, and among equals follows the failover order.</summary>
+    /// <summary>Picks an endpoint of the best <see cref="Rank"/>, and among equals follows the failover order.</summary>
     /// <param name="tried">The endpoints already tried.</param>
     /// <param name="bodyLength">In bytes; null if unknown.</param>
     /// <returns>Null when nothing is left to try.</returns>
@@ -164,13 +164,7 @@ internal class ClusterState
             return onTrial;
         }
 
-        var endpoint = FailoverChain.PickLeastSuspect(this, call, mayPanic: _failover.Length == 0)
-            ?? FailoverChain.PickLeastSuspect(this, call, mayPanic: true, isLastResort: true);
-        if (endpoint is null && tried is [.., { ConnectFailures: > 0 }])
-        {
-            endpoint = FailoverChain.PickLeastSuspect(this, call with { AllowsEjected = true }, mayPanic: false);
-        }
-
+        var endpoint = FailoverChain.Pick(this, call);
         if (held is null)
         {
             return endpoint;
@@ -178,8 +172,8 @@ internal class ClusterState
 
         // Held endpoints stand in for those that are gone or cannot be reached, but retry no call that a released one has answered.
         var isOutOfReach = endpoint is null
-            ? tried is [] or [.., { ConnectFailures: > 0 }] || _model.Endpoints.Length == 0
-            : endpoint.Load.SuspicionAt(call.Now, isRetry: !tried.IsEmpty) >= Suspicion.FailedBefore;
+            ? tried.IsEmpty || call.FollowsConnectFailure || _model.Endpoints.Length == 0
+            : endpoint.Health.SuspicionAt(call.Now, isRetry: !tried.IsEmpty) >= Suspicion.FailedBefore;
         return isOutOfReach ? held.PickLastResort(call, instead: endpoint) : endpoint;
     }
 
@@ -188,8 +182,8 @@ internal class ClusterState
     /// costs each endpoint about one extra attempt.
     /// </summary>
     public EndpointState? PickExtra(ulong? hash, ReadOnlySpan<EndpointLoad?> tried) =>
-        tried is [.., { ConnectFailures: > 0 }] and { Length: < MaxConnectAttempts }
-        && Pick(hash, tried) is { Load: { ConnectFailures: 0, IsUnreachable: false } } endpoint
+        tried is [.., { Health.ConnectFailures: > 0 }] and { Length: < MaxConnectAttempts }
+        && Pick(hash, tried) is { Health: { ConnectFailures: 0, IsUnreachable: false } } endpoint
             ? endpoint
             : null;
 
@@ -204,11 +198,10 @@ internal class ClusterState
     public void Observe(EndpointState endpoint, Outcome outcome, long now, bool hasErrorStatus = false)
     {
         endpoint.Load.RecordOutcome(isError: hasErrorStatus || outcome != Outcome.Success);
-        var onProbation = endpoint.Failures.IsOnProbation;
+        var onProbation = endpoint.Health.IsOnProbation;
         if (onProbation && outcome == Outcome.Success)
         {
-            endpoint.Failures.IsOnProbation = false;
-            endpoint.AllowConcurrency();
+            endpoint.Health.OnSuccess();
         }
 
         var rules = _model.Config.OutlierDetection;

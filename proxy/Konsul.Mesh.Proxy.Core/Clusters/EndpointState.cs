@@ -72,6 +72,8 @@ internal sealed class EndpointState(
 
     public EndpointLoad Load => load;
 
+    public EndpointHealth Health => load.Health;
+
     /// <inheritdoc cref="ProxyEngineOptions.TransportTime"/>
     public TimeProvider TransportTime => dialer.TransportTime;
 
@@ -114,7 +116,7 @@ internal sealed class EndpointState(
     {
         if (isGrpc && grpcStatus is null && status == (int)HttpStatusCode.OK)
         {
-            AllowConcurrency();
+            Health.OnStreamBegan();
             return true;
         }
 
@@ -130,15 +132,6 @@ internal sealed class EndpointState(
         }
     }
 
-    /// <summary>Lifts probation's limit of one request at a time, which a stream would otherwise use up for as long as it lasts.</summary>
-    public void AllowConcurrency()
-    {
-        if (load.Exclusion.HasFlag(ExclusionReason.OnProbation))
-        {
-            load.Remove(ExclusionReason.OnProbation);
-        }
-    }
-
     /// <summary>Requests that waited for a handshake have no latency sample: it would measure connection setup instead of load.</summary>
     public void RecordLatency(long? latency, bool isError, long now)
     {
@@ -148,16 +141,16 @@ internal sealed class EndpointState(
         }
         else
         {
-            load.RecordResponse(now);
+            Health.OnResponse(now);
         }
     }
 
     /// <summary>For a call that did not reach the app. Calls that fail together count as one connect failure.</summary>
     public void BackOff(long now)
     {
-        if (!load.IsBackedOff(now))
+        if (!Health.IsBackedOff(now))
         {
-            load.ConnectFailed(now, random.NextDouble());
+            Health.OnConnectFailed(now, random.NextDouble());
         }
     }
 
@@ -174,7 +167,7 @@ internal sealed class EndpointState(
             var fallback = HealthProbe.FallbackOf(cluster.Model.Config);
             await using var stream = await dialer.DialAsync(target, credentials, fallback, TlsRules.HealthCheck, default);
             await ConnectReply.ReceiveAsync(stream, TransportTime);
-            load.AppReached();
+            Health.OnAppReached();
         }
         catch (DialException)
         {
@@ -212,7 +205,7 @@ internal sealed class EndpointState(
                 await AwaitAppAsync(relay, cancellation);
             }
 
-            load.ConnectSucceeded();
+            Health.OnConnected();
             Reachability.DialSucceeded(stream is PeerStream { IsMultiplexed: true } shared ? shared : null);
             _lastDialError = "";
             cluster.Upstream.ConnectDuration.Observe(time.GetElapsedTime(start).TotalSeconds);
@@ -236,7 +229,7 @@ internal sealed class EndpointState(
             _lastDialError = e.Message;
             cluster.Upstream.ConnectFailures.Inc();
             Reachability.DialFailed(start);
-            load.ConnectFailed(time.GetTimestamp(), random.NextDouble());
+            Health.OnConnectFailed(time.GetTimestamp(), random.NextDouble());
             if (_endpoint.IsSilent && e.Reason.Length == 0)
             {
                 throw new DialException(e.Message, e.InnerException) { Reason = cluster.EmptyReason };

@@ -17,22 +17,18 @@ internal sealed class ExcludedEndpoints(TimeProvider time)
 
     public IReadOnlySet<EndpointState> All => _excluded;
 
-    public IEnumerable<EndpointState> Ejected => _excluded.Where(endpoint => endpoint.Load.Exclusion.HasFlag(ExclusionReason.Ejected));
+    public IEnumerable<EndpointState> Ejected => _excluded.Where(endpoint => endpoint.Health.IsEjected);
 
-    public void Add(EndpointState endpoint, ExclusionReason reason)
+    /// <summary>Follows a change of the endpoint's health. One that returns begins a slow start.</summary>
+    public void Update(EndpointState endpoint)
     {
-        endpoint.Load.Add(reason);
-        _excluded.Add(endpoint);
-    }
-
-    /// <summary>The endpoint stays excluded if it has another reason.</summary>
-    public void Return(EndpointState endpoint, ExclusionReason reason)
-    {
-        endpoint.Load.Remove(reason);
-        endpoint.Load.Since = time.GetTimestamp();
-        if ((endpoint.Load.Exclusion & (ExclusionReason.Ejected | ExclusionReason.Unhealthy)) == 0)
+        if (endpoint.Health.IsExcluded)
         {
-            _excluded.Remove(endpoint);
+            _excluded.Add(endpoint);
+        }
+        else if (_excluded.Remove(endpoint))
+        {
+            endpoint.Load.Since = time.GetTimestamp();
         }
     }
 
@@ -74,12 +70,12 @@ internal sealed class ExcludedEndpoints(TimeProvider time)
             tiers[i] = (model.Tiers[i].Count, model.Tiers[i].Count);
         }
 
-        foreach (var endpoint in _excluded.Union(ignored.Where(e => e.Load.MinSuspicion != Suspicion.None)))
+        foreach (var endpoint in _excluded.Union(ignored.Where(e => e.Health.IsSpare)))
         {
             tiers[own.DistanceTo(endpoint.Endpoint)].Fit--;
         }
 
-        foreach (var endpoint in ignored.Where(e => e.Load.MinSuspicion != Suspicion.None))
+        foreach (var endpoint in ignored.Where(e => e.Health.IsSpare))
         {
             tiers[own.DistanceTo(endpoint.Endpoint)].Total--;
         }

@@ -52,7 +52,7 @@ internal sealed record HeldEndpoints(ClusterState Cluster, int Share, bool IsSta
     {
         // The balancer uses the hash too, so it is mixed first, by Fibonacci hashing.
         var drawn = affinity is { } hash ? (int)(((hash * 0x9E3779B97F4A7C15) >> 32) % Whole) : call.Random.Next(Whole);
-        return drawn < Share ? Cluster.Model.Pick(call with { Tolerated = Suspicion.Slow, Pending = Cluster.Circuit.Requests }) : null;
+        return drawn < Share ? Cluster.Model.Pick(call with { Pending = Cluster.Circuit.Requests }) : null;
     }
 
     /// <param name="instead">The best released endpoint, if there is one. It is kept unless a held one is less suspect.</param>
@@ -65,6 +65,6 @@ internal sealed record HeldEndpoints(ClusterState Cluster, int Share, bool IsSta
         }
 
         var isRetry = !call.Tried.IsEmpty;
-        return held.Load.SuspicionAt(call.Now, isRetry) < instead.Load.SuspicionAt(call.Now, isRetry) ? held : instead;
+        return held.Health.SuspicionAt(call.Now, isRetry) < instead.Health.SuspicionAt(call.Now, isRetry) ? held : instead;
     }
 }

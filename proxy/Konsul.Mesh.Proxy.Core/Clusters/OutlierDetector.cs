@@ -32,19 +32,16 @@ internal sealed class OutlierDetector(ClusterState cluster, ExcludedEndpoints ex
     /// <summary>Does nothing if the limit forbids it.</summary>
     public void Eject(EndpointState endpoint, string reason, long now)
     {
-        if (endpoint.IsGone || endpoint.Load.Exclusion.HasFlag(ExclusionReason.Ejected)
-            || !(IsWithinEjectionLimit(endpoint) || MayExceedEjectionLimit(endpoint, now)))
+        if (endpoint.IsGone || endpoint.Health.IsEjected || !(IsWithinEjectionLimit(endpoint) || MayExceedEjectionLimit(endpoint, now)))
         {
             return;
         }
 
         var failures = endpoint.Failures;
         var duration = EjectionRules.Duration(Rules, ++failures.Ejections, random);
-        failures.EjectedUntil = now + Ticks(duration);
         failures.Forget();
-        failures.IsOnProbation = false;
-        endpoint.Load.Remove(ExclusionReason.OnProbation);
-        excluded.Add(endpoint, ExclusionReason.Ejected);
+        endpoint.Health.OnEjected(until: now + Ticks(duration));
+        excluded.Update(endpoint);
         cluster.Republish();
         cluster.Upstream.Ejections.Inc();
         log.LogInformation(
@@ -76,13 +73,12 @@ internal sealed class OutlierDetector(ClusterState cluster, ExcludedEndpoints ex
     /// <summary>Ejections above the limit end early once the endpoints that took over fail too, perhaps from the added load.</summary>
     private void EndEjections(long now)
     {
-        var ejected = excluded.Ejected.OrderBy(e => e.Failures.EjectedUntil).ToList();
+        var ejected = excluded.Ejected.OrderBy(e => e.Health.NextProbe).ToList();
         var isCovered = ejected.Count == 0 || HasHealthyEndpoint(null, Rules.ConsecutiveFailures - 1, now);
-        foreach (var endpoint in ejected.Where(e => e.Failures.EjectedUntil <= now || !(isCovered || IsWithinEjectionLimit(e))))
+        foreach (var endpoint in ejected.Where(e => e.Health.NextProbe <= now || !(isCovered || IsWithinEjectionLimit(e))))
         {
-            excluded.Return(endpoint, ExclusionReason.Ejected);
-            endpoint.Load.Add(ExclusionReason.OnProbation);
-            endpoint.Failures.IsOnProbation = true;
+            endpoint.Health.OnEjectionEnded();
+            excluded.Update(endpoint);
             cluster.Republish();
         }
     }
@@ -98,7 +94,7 @@ internal sealed class OutlierDetector(ClusterState cluster, ExcludedEndpoints ex
 
     /// <summary>An endpoint that cannot be reached is avoided anyway, and an ejection would only delay its return.</summary>
     private bool MayExceedEjectionLimit(EndpointState endpoint, long now) =>
-        EjectionRules.MayEjectAll(Rules) && endpoint.Load is { ConnectFailures: 0, IsUnreachable: false }
+        EjectionRules.MayEjectAll(Rules) && endpoint.Health is { ConnectFailures: 0, IsUnreachable: false }
         && HasHealthyEndpoint(endpoint, toleratedFailures: 0, now);
 
     /// <summary>Also searches the other clusters that can take this cluster's calls.</summary>
@@ -108,7 +104,7 @@ internal sealed class OutlierDetector(ClusterState cluster, ExcludedEndpoints ex
         var interval = Rules.Interval;
         var chain = cluster.Primary is { } primary && primary.Failover.Contains(cluster) ? primary.Failover.Prepend(primary) : [cluster];
         return chain.Concat(cluster.Failover).SelectMany(c => c.Model.Endpoints).Any(e =>
-            e != except && e.Load.IsEligible(panic: false) && e.Load.SuspicionAt(now, isRetry: false) <= Suspicion.Slow
+            e != except && e.Health.IsEligible && e.Health.SuspicionAt(now, isRetry: false) <= Suspicion.Slow
             && e.Failures.RecentFailures(second, interval) <= Math.Max(0, toleratedFailures));
     }
 

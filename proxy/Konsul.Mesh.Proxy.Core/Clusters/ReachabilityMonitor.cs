@@ -44,7 +44,7 @@ internal sealed class ReachabilityMonitor(EndpointState endpoint, MeshDialer dia
     public bool? Connects { get; private set; }
 
     /// <summary>Whether its requests break because it, or a gateway on the way, has fallen silent.</summary>
-    public bool IsCutOff => endpoint.Load.IsUnreachable || dialer.HasJustLostGateway(endpoint.Target);
+    public bool IsCutOff => endpoint.Health.IsUnreachable || dialer.HasJustLostGateway(endpoint.Target);
 
     /// <summary>How long to wait for an app that may only be paused, if no other can take its calls. Otherwise null.</summary>
     public TimeSpan? HandshakeTimeout =>
@@ -62,7 +62,8 @@ internal sealed class ReachabilityMonitor(EndpointState endpoint, MeshDialer dia
     private bool HasLinks => Array.Exists(_shared, static c => c.Link is { Failure: null });
 
     private long HeardAt => _shared.Aggregate(
-        Math.Max(endpoint.Load.LastResponse, Volatile.Read(ref _dialedAt)), static (at, c) => Math.Max(at, c.Link?.HeardAt ?? at));
+        Math.Max(endpoint.Health.Responses.LastResponse, Volatile.Read(ref _dialedAt)),
+        static (at, c) => Math.Max(at, c.Link?.HeardAt ?? at));
 
     /// <summary>Called as each request or connection begins.</summary>
     public void Watch()
@@ -182,7 +183,7 @@ internal sealed class ReachabilityMonitor(EndpointState endpoint, MeshDialer dia
             }
             else
             {
-                var isWaiting = endpoint.Load.LastRequest >= heard || (endpoint.Load.Pending > 0 && HasLinks);
+                var isWaiting = endpoint.Health.Responses.LastRequest >= heard || (endpoint.Load.Pending > 0 && HasLinks);
                 (_misses, _hasNewCall) = (_misses > 0 || (_hasNewCall && isWaiting) ? _misses + 1 : 0, false);
             }
 
@@ -261,9 +262,8 @@ internal sealed class ReachabilityMonitor(EndpointState endpoint, MeshDialer dia
 
     private void MarkUnreachable()
     {
-        if (!endpoint.Load.IsUnreachable)
+        if (endpoint.Health.OnUnreachable())
         {
-            endpoint.Load.IsUnreachable = true;
             log.LogInformation("{Cluster}: {Endpoint} is unreachable.", endpoint.Cluster.Model.Config.Name, endpoint.Endpoint.Id);
         }
     }
@@ -271,11 +271,8 @@ internal sealed class ReachabilityMonitor(EndpointState endpoint, MeshDialer dia
     private void RecordActivity(long at)
     {
         (_seen, _misses, _isAlerted, _isAbandoned) = (at, 0, false, false);
-        if (endpoint.Load.IsUnreachable)
+        if (endpoint.Health.OnHeard(at))
         {
-            // The calls that timed out meanwhile say nothing about its app.
-            endpoint.Load.RecordResponse(at);
-            endpoint.Load.IsUnreachable = false;
             log.LogInformation("{Cluster}: {Endpoint} responds again.", endpoint.Cluster.Model.Config.Name, endpoint.Endpoint.Id);
         }
     }

@@ -14,7 +14,7 @@ internal static class Redial
     public static bool IsWorthwhile(EndpointState failed, long attemptStarted, bool isAskedFor, TimeProvider time)
     {
         var hasFailedQuickly = time.GetElapsedTime(attemptStarted) < failed.Target.ConnectTimeout / 2;
-        var hasWorkedUntilNow = time.GetElapsedTime(failed.Load.FailingSince) < Recent;
-        return hasFailedQuickly && (hasWorkedUntilNow || (isAskedFor && failed.Load.ConnectFailures > 0));
+        var hasWorkedUntilNow = time.GetElapsedTime(failed.Health.FailingSince) < Recent;
+        return hasFailedQuickly && (hasWorkedUntilNow || (isAskedFor && failed.Health.ConnectFailures > 0));
     }
 }

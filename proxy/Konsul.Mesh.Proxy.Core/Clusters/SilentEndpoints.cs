@@ -1,5 +1,3 @@
-using Konsul.Mesh.Proxy.Core.LoadBalancing;
-
 namespace Konsul.Mesh.Proxy.Core.Clusters;
 
 /// <summary>
@@ -14,7 +12,7 @@ internal static class SilentEndpoints
     public static void Update(ClusterModel old, ClusterModel next)
     {
         foreach (var endpoint in old.Silent.Where(e => !e.Endpoint.IsSilent))
-            endpoint.Load.MinSuspicion = Suspicion.None;
+            endpoint.Health.OnSilenceEnded();
         foreach (var endpoint in next.Silent.Except(old.Silent))
             endpoint.Reachability.ForgetLastDial();
         Rank(next);
@@ -34,16 +32,9 @@ internal static class SilentEndpoints
             return;
         var areNeeded = CountHealthy(model) is > 0 and var healthy && model.Silent.Count(e => e.Reachability.Connects == true) > healthy;
         foreach (var endpoint in model.Silent)
-        {
-            endpoint.Load.MinSuspicion = endpoint.Reachability.Connects switch
-            {
-                true when areNeeded => Suspicion.None,
-                false => Suspicion.BackedOff,
-                _ => Suspicion.Silent,
-            };
-        }
+            endpoint.Health.OnSilent(endpoint.Reachability.Connects, areNeeded);
     }
 
     private static int CountHealthy(ClusterModel model) =>
-        model.Endpoints.Count(e => !e.Endpoint.IsSilent && e.Load.IsEligible(panic: false) && !e.Load.IsUnreachable);
+        model.Endpoints.Count(e => !e.Endpoint.IsSilent && e.Health is { IsEligible: true, IsUnreachable: false });
 }

@@ -18,17 +18,17 @@ internal readonly ref struct Candidates()
     /// <summary>The request's hash; null if it has none.</summary>
     public ulong? Hash { get; init; }
 
-    /// <summary>Panic mode: ejected and unhealthy endpoints are eligible too.</summary>
-    public bool Panic { get; init; }
+    /// <summary>What the cluster's panic mode makes of its ejected and unhealthy endpoints.</summary>
+    public Eligibility Excluded { get; init; } = Eligibility.Never;
 
-    /// <summary>Whether outlier detection is overruled, because no other endpoint can be reached.</summary>
-    public bool AllowsEjected { get; init; }
+    /// <summary>Whether the last attempt could not connect.</summary>
+    public bool FollowsConnectFailure => Tried is [.., { Health.ConnectFailures: > 0 }];
 
     /// <summary>Whether the body may exceed the retry buffer, so that a refusal would fail the request.</summary>
     public bool IsUnreplayable { get; init; }
 
-    /// <summary>The highest suspicion level that is still eligible.</summary>
-    public Suspicion Tolerated { get; init; } = Suspicion.Slow;
+    /// <summary>The worst rank that may be picked.</summary>
+    public Rank Tolerated { get; init; } = Rank.Usual;
 
     /// <summary>The slow start window in timestamp units; 0 disables it.</summary>
     public double SlowStart { get; init; }
@@ -39,10 +39,19 @@ internal readonly ref struct Candidates()
     public int Count => Loads.Length;
 
     /// <summary>Whether the endpoint may get this request.</summary>
-    public bool Allows(int at) =>
-        (Loads[at].IsEligible(Panic) || (AllowsEjected && !Loads[at].Exclusion.HasFlag(ExclusionReason.Unhealthy)))
-        && Loads[at].SuspicionAt(Now, isRetry: !Tried.IsEmpty) <= Tolerated && !IsTried(at)
-        && !(IsUnreplayable && Loads[at].IsRefusing && Tolerated < Suspicion.FailedBefore);
+    public bool Allows(int at) => !Loads[at].Health.RankFor(this).IsWorseThan(Tolerated) && !IsTried(at);
+
+    /// <summary>The best rank among the endpoints that the request has not tried, or <paramref name="best"/> if that is better.</summary>
+    public Rank BestRank(Rank best)
+    {
+        for (var at = 0; at < Loads.Length; at++)
+        {
+            var rank = Loads[at].Health.RankFor(this);
+            best = best.IsWorseThan(rank) && !IsTried(at) ? rank : best;
+        }
+
+        return best;
+    }
 
     /// <summary>Whether the endpoint is eligible and, during slow start, passes a random draw weighted by its ramp-up.</summary>
     public bool Takes(int at) => Allows(at) && (SlowStart == 0 || Random.NextDouble() < Loads[at].SlowStartFactor(Now, SlowStart));

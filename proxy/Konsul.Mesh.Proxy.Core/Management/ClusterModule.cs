@@ -1,4 +1,5 @@
 using Konsul.Mesh.Model.Snapshots;
+using Konsul.Mesh.Model.Traffic;
 using Konsul.Mesh.Proxy.Core.ClientState;
 using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.Clusters.Dialing;
@@ -24,6 +25,7 @@ internal sealed class ClusterModule : IDisposable
     private readonly IdentityState _identity;
     private readonly GatewayMonitor _meshGateways;
     private readonly RenewalClient _renewals;
+    private readonly IDisposable _avoidedMetric;
 
     public ClusterModule(EngineContext context, PublishedModel model, IdentityState identity, SocketTransport sockets, FileSecrets files)
     {
@@ -46,6 +48,7 @@ internal sealed class ClusterModule : IDisposable
         DestinationHosts = new DestinationHosts(name => model.Current.Clusters.GetValueOrDefault(name), CreateHostCluster, room);
         Plaintext = new PlaintextClusters(CreatePlaintextCluster, context.Time);
         identity.Changed += RetireStaleLinks;
+        _avoidedMetric = context.Metrics.Upstreams.ObserveAvoided(() => FindAvoided().Select(e => (e.Service, e.Id, e.Reason)));
     }
 
     public MeshDialer Dialer { get; }
@@ -57,6 +60,15 @@ internal sealed class ClusterModule : IDisposable
     public DestinationHosts DestinationHosts { get; }
 
     public PlaintextClusters Plaintext { get; }
+
+    /// <summary>A limited number of them. Held endpoints are left to their trial.</summary>
+    public List<AvoidedEndpoint> FindAvoided()
+    {
+        var now = _context.Time.GetTimestamp();
+        var inUse = _model.Current.Clusters.Values.Where(cluster => cluster.ActiveCircuit is not null);
+        var avoided = inUse.SelectMany(cluster => AvoidedEndpoint.In(cluster.Model, now));
+        return [.. avoided.DistinctBy(endpoint => (endpoint.Service, endpoint.Datacenter, endpoint.Id)).Take(AvoidanceReason.MaxReported)];
+    }
 
     /// <summary>Whether a peer still knows an open connection by an earlier certificate.</summary>
     public bool HasUnannouncedRenewals => _renewals.HasUnannounced(_identity.Current);
@@ -89,6 +101,7 @@ internal sealed class ClusterModule : IDisposable
 
     public void Dispose()
     {
+        _avoidedMetric.Dispose();
         foreach (var cluster in All)
         {
             cluster.Retire();

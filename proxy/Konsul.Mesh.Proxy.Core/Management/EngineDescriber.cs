@@ -33,7 +33,7 @@ internal static class EngineDescriber
         where e.IsSilent || e.IsHeld || !(e.IsDirectOnly || e.IsForOtherNode(node))
         select new EndpointDescription(e.Id, e.Address, e.Port, e.Weight, 0, 0, 0)
         {
-            Health = e.IsSilent ? "silent" : e.IsHeld ? "held" : Text(ExclusionReason.None),
+            Health = e.IsSilent ? "silent" : e.IsHeld ? "held" : "ok",
             Region = e.Region,
             Zone = e.Zone,
         });
@@ -67,24 +67,12 @@ internal static class EngineDescriber
 
     private static EndpointDescription Describe(EndpointState state, TimeProvider time) => new(
         state.Endpoint.Id, state.Endpoint.Address, state.Endpoint.Port, state.Load.Weight,
-        state.Load.Estimate(time.GetTimestamp()) * 1000 / time.TimestampFrequency, state.Load.Pending, state.Load.ConnectFailures)
+        state.Load.Estimate(time.GetTimestamp()) * 1000 / time.TimestampFrequency, state.Load.Pending, state.Health.ConnectFailures)
     {
-        Health = state switch
-        {
-            { Load: { IsUnreachable: true, Exclusion: ExclusionReason.None } } => "unreachable",
-            { Endpoint.IsSilent: true, Load.Exclusion: ExclusionReason.None } => "silent",
-            _ => Text(state.Load.Exclusion),
-        },
+        Health = state.Health.ReasonToAvoid(time.GetTimestamp())
+            ?? (state.Health.IsOnProbation ? "on probation" : state.Endpoint.IsSilent ? "silent" : "ok"),
         Region = state.Endpoint.Region,
         Zone = state.Endpoint.Zone,
-    };
-
-    private static string Text(ExclusionReason absence) => absence switch
-    {
-        ExclusionReason.None => "ok",
-        ExclusionReason.OnProbation => "on probation",
-        _ when absence.HasFlag(ExclusionReason.Unhealthy) => "unhealthy",
-        _ => "ejected",
     };
 
     private static string Text(ServiceProtocol protocol) => protocol.ToString().ToLowerInvariant();

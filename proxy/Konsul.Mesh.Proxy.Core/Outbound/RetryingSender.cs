@@ -153,7 +153,7 @@ internal sealed class RetryingSender(IdentityState identity, TimeProvider time)
         {
             if (result.IsClientGone || isTimedOut || error == ForwarderError.RequestTimedOut)
             {
-                endpoint.Load.RecordCancellation(time.GetTimestamp());
+                endpoint.Health.Responses.OnCanceled(time.GetTimestamp());
             }
 
             if (!result.IsClientGone && (isTimedOut ? Outcome.LocalFailure : Outcomes.OfNoResponse(error)) is { } outcome

@@ -33,8 +33,8 @@ internal readonly record struct CompletedRequest(IRequestView Request, Lane Lane
     /// <summary>For a stream, the time until its response began. Its lifetime says nothing about the service's speed.</summary>
     public TimeSpan? StreamLatency { get; init; }
 
-    /// <summary>Those of the bytes that traffic reports have counted while it was open.</summary>
-    public ByteCounts ReportedBytes { get; init; }
+    /// <summary>Those of the bytes that were not counted while it was open.</summary>
+    public ByteCounts UnreportedBytes { get; init; }
 
     /// <summary>Whether it was upgraded, and the destination then ended it abnormally. A response that breaks off is an error.</summary>
     public bool IsCut { get; init; }

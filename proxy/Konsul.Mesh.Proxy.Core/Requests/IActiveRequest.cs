@@ -15,8 +15,8 @@ internal interface IActiveRequest
     /// <summary>For traffic reports.</summary>
     OpenRequest Describe();
 
-    /// <summary>The bytes since the last call, for a request that counts them as it goes.</summary>
-    ByteCounts TakeUnreportedBytes() => default;
+    /// <summary>The bytes since the last call.</summary>
+    ByteCounts TakeUnreportedBytes();
 
     bool IsAllowedBy(RequestPermissions permissions);
 

@@ -13,14 +13,8 @@ internal sealed class OutlierCounters
     private int _all;
     private long _lastFailure;
 
-    /// <summary>The number of recent ejections. Guarded by the cluster's lock, like <see cref="EjectedUntil"/>.</summary>
+    /// <summary>The number of recent ejections. Guarded by the cluster's lock.</summary>
     public int Ejections { get; set; }
-
-    /// <summary>The timestamp at which the ejection ends.</summary>
-    public long EjectedUntil { get; set; }
-
-    /// <summary>Whether it has had no success since an ejection ended. This outlasts the limit of one request at a time.</summary>
-    public bool IsOnProbation { get; set; }
 
     /// <param name="onProbation">On probation, one failure causes an ejection.</param>
     /// <param name="second">The current time in seconds, from any origin.</param>

@@ -20,15 +20,6 @@ internal sealed class EdgeCollector(bool includesPaths)
 
     public BreakdownTable CreateBreakdownTable() => new(_breakdownBudget, includesPaths);
 
-    /// <inheritdoc cref="EdgeState.CountUnanswered"/>
-    public void CountUnanswered()
-    {
-        foreach (var edge in _active)
-        {
-            edge.CountUnanswered();
-        }
-    }
-
     /// <summary>Ends the interval. Not thread-safe.</summary>
     /// <param name="ownDatacenter">Reported as empty.</param>
     public CollectedTraffic Collect(string? ownDatacenter)

@@ -13,7 +13,7 @@ internal sealed class EdgeState(EdgeKey key, EdgeCollector collector)
     private EdgeStats? _stats;
     private CallTable? _calls;
     private BreakdownTable? _breakdown;
-    private UnansweredConnections _unanswered = new();
+    private long[]? _turns;
     private long _open;
 
     public EdgeKey Key => key;
@@ -96,6 +96,19 @@ internal sealed class EdgeState(EdgeKey key, EdgeCollector collector)
             Stats.Outcomes = Stats.Outcomes.Plus(new(Relayed: 1));
             Stats.Connections++;
             _open++;
+            _turns ??= new long[TurnBuckets.Count];
+        }
+    }
+
+    /// <summary>For a connection that has been opened. It takes no lock.</summary>
+    public void RecordTurn(double seconds) => Interlocked.Increment(ref _turns![TurnBuckets.IndexOf(seconds)]);
+
+    /// <summary>Counts a connection whose client is waiting as the interval ends.</summary>
+    public void RecordWait(TimeSpan wait)
+    {
+        lock (_lock)
+        {
+            Stats.AddWaits(1, wait);
         }
     }
 
@@ -109,24 +122,11 @@ internal sealed class EdgeState(EdgeKey key, EdgeCollector collector)
         }
     }
 
-    /// <summary>Counts the bytes of an open connection.</summary>
-    /// <param name="ticket">Belongs to the connection and starts at 0; see <see cref="UnansweredConnections"/>.</param>
-    public void AddBytes(long received, long sent, ref long ticket)
-    {
-        lock (_lock)
-        {
-            AddBytes(received, sent);
-            _unanswered.OnBytes(ref ticket, received, sent);
-        }
-    }
-
     /// <summary>An open connection that an intention closes counts a second time, so that denials never exceed connections.</summary>
-    public void CloseConnection(bool wasOpened, CallResult result, ResponseFlag flag, string? instance, ref long ticket)
+    public void CloseConnection(bool wasOpened, CallResult result, ResponseFlag flag, string? instance)
     {
         lock (_lock)
         {
-            var unanswered = _unanswered.Settle(ref ticket);
-            Stats.Outcomes = Stats.Outcomes.Plus(result == CallResult.Success ? unanswered : default);
             _open -= wasOpened ? 1 : 0;
             Stats.Connections += !wasOpened || result == CallResult.Denied ? 1 : 0;
             Count(Stats, result, flag);
@@ -136,15 +136,6 @@ internal sealed class EdgeState(EdgeKey key, EdgeCollector collector)
                 row.Connections++;
                 Count(row, result, flag);
             }
-        }
-    }
-
-    /// <summary>Counts the connections that have waited for a response since before the last call or <see cref="Take"/>.</summary>
-    public void CountUnanswered()
-    {
-        lock (_lock)
-        {
-            Stats.Outcomes = Stats.Outcomes.Plus(_unanswered.EndInterval());
         }
     }
 
@@ -159,11 +150,15 @@ internal sealed class EdgeState(EdgeKey key, EdgeCollector collector)
             (stats, calls, _stats, _calls) = (_stats!, _calls, null, null);
             (breakdown, _breakdown) = (_breakdown, null);
             stats.Open += _open;
-            stats.Outcomes = stats.Outcomes.Plus(_unanswered.EndInterval());
             if (_open > 0)
             {
                 Begin();
             }
+        }
+
+        if (_turns is { } turns)
+        {
+            stats.TurnCounts = [.. turns.Select((_, bucket) => Interlocked.Exchange(ref turns[bucket], 0))];
         }
 
         stats.Calls = calls?.Complete() ?? [];

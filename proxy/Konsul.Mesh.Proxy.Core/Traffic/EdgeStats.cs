@@ -33,6 +33,14 @@ public sealed class EdgeStats
     /// <summary>Requests by <see cref="LatencyBuckets"/>.</summary>
     public IReadOnlyList<long> Latency => LatencyCounts;
 
+    /// <summary>The turns of TCP connections by <see cref="TurnBuckets"/>; empty on other edges.</summary>
+    public IReadOnlyList<long> Turns => TurnCounts;
+
+    /// <summary>TCP connections whose client waits for the server at the end of the interval.</summary>
+    public long Waiting { get; private set; }
+
+    public TimeSpan OldestWait { get; private set; }
+
     public IEnumerable<(ResponseFlag Flag, long Count)> Flags =>
         FlagCounts.Select((count, flag) => (Flag: (ResponseFlag)flag, Count: count)).Where(f => f.Flag != ResponseFlag.None && f.Count > 0);
 
@@ -49,8 +57,19 @@ public sealed class EdgeStats
 
     internal long[] FlagCounts { get; } = new long[FlagCount];
 
+    internal long[] TurnCounts { get; set; } = [];
+
+    internal void AddWaits(long count, TimeSpan oldest)
+    {
+        Waiting += count;
+        OldestWait = oldest > OldestWait ? oldest : OldestWait;
+    }
+
     internal EdgeStats Add(EdgeStats other)
     {
+        AddWaits(other.Waiting, other.OldestWait);
+        TurnCounts = TurnCounts.Length > 0 ? TurnCounts : new long[other.TurnCounts.Length];
+        Add(TurnCounts, other.TurnCounts);
         Requests += other.Requests;
         Errors += other.Errors;
         ClientErrors += other.ClientErrors;
@@ -71,7 +90,7 @@ public sealed class EdgeStats
 
     private static void Add(long[] sums, long[] counts)
     {
-        for (var i = 0; i < sums.Length; i++)
+        for (var i = 0; i < counts.Length; i++)
         {
             sums[i] += counts[i];
         }

@@ -1,6 +1,7 @@
 using Konsul.Mesh.Model.Text;
 using Konsul.Mesh.Proxy.Core;
 using Konsul.Mesh.Proxy.Core.AccessLogs;
+using Konsul.Mesh.Proxy.Core.Clusters;
 using Konsul.Mesh.Proxy.Core.RateLimiting;
 using Konsul.Mesh.Proxy.Core.Traffic;
 using Konsul.Mesh.Telemetry.Conditions;
@@ -20,6 +21,7 @@ internal static class ReportMapping
         CertificateExpiryMs = engine.CertificateExpiry?.ToUnixTimeMilliseconds() ?? 0,
         AppError = engine.AppError,
         CertificateErrors = { engine.CertificateErrors },
+        Avoided = { engine.FindAvoidedEndpoints().Select(ToWire) },
         MemoryShortage = engine.MemoryShortage is var (limit, dropped)
             ? new MemoryShortageStatus { LimitBytes = (ulong)limit, Dropped = (ulong)dropped }
             : null,
@@ -84,6 +86,21 @@ internal static class ReportMapping
         IncludesHeaders = tap.Headers,
     };
 
+    private static AvoidedEndpointReport ToWire(AvoidedEndpoint endpoint) =>
+        new() { Service = endpoint.Service, Datacenter = endpoint.Datacenter, Id = endpoint.Id, Reason = endpoint.Reason };
+
+    private static TurnReport? TurnsOf(EdgeStats stats)
+    {
+        var used = stats.Turns.Index().Where(bucket => bucket.Item > 0);
+        var counts = used.ToDictionary(bucket => (uint)bucket.Index, bucket => (ulong)bucket.Item);
+        return counts.Count == 0 && stats.Waiting == 0 ? null : new TurnReport
+        {
+            Counts = { counts },
+            Waiting = (ulong)stats.Waiting,
+            OldestWaitMs = (ulong)stats.OldestWait.TotalMilliseconds,
+        };
+    }
+
     private static LimitReport ToWire(LimitDescription limit) => new()
     {
         Service = limit.Service,
@@ -109,6 +126,7 @@ internal static class ReportMapping
         Datacenter = key.Datacenter,
         Subset = key.Subset,
         Protocol = ProtocolMapping.ToWire(key.Protocol),
+        Turns = TurnsOf(stats),
         Calls = { stats.Calls.Select(ToWire) },
         Breakdown =
         {

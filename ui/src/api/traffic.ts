@@ -11,3 +11,9 @@ export const pointTimes = ({ Points, StepSeconds, Window }: TrafficSeries) => Po
 export const isIdle = (stats: CallStats) => stats.Requests + stats.Connections + (stats.OpenConnections ?? 0) + stats.Denied === 0;
 
 export const successStatus = (ratio: number) => (ratio >= 0.99 ? 'ok' : ratio >= 0.9 ? 'warning' : 'error');
+
+export type Percentile = 50 | 95 | 99;
+
+/** In milliseconds: of the requests, or without any, of the turns of the TCP connections. */
+export const latencyOf = (stats: CallStats, percentile: Percentile) =>
+  stats[`LatencyP${percentile}Ms`] ?? stats.Turns?.[`P${percentile}Ms`] ?? null;

@@ -1,6 +1,6 @@
 import { shownSuccess } from '../api/health';
 import type { CallStats } from '../api/mesh.generated';
-import { successStatus } from '../api/traffic';
+import { latencyOf, type Percentile, successStatus } from '../api/traffic';
 import { serviceHref } from '../lib/router';
 import { count, latency, none, percent, rate } from '../lib/format';
 import { isExternalHost } from '../lib/names';
@@ -30,15 +30,20 @@ export function throughput({ Requests, RequestsPerSecond, Connections, OpenConne
   return connections > 0 ? `${count(connections)} conn` : none;
 }
 
-const latencyColumn = (header: string, field: `LatencyP${50 | 95 | 99}Ms`): Column<{ Stats: CallStats }> =>
-  ({ header, numeric: true, optional: true, sort: (row) => row.Stats[field], cell: (row) => latency(row.Stats[field]) });
+const latencyColumn = (percentile: Percentile): Column<{ Stats: CallStats }> => ({
+  header: `p${percentile}`,
+  numeric: true,
+  optional: true,
+  sort: (row) => latencyOf(row.Stats, percentile),
+  cell: (row) => latency(latencyOf(row.Stats, percentile)),
+});
 
 export const statColumns: Column<{ Stats: CallStats }>[] = [
   { header: 'Rate', numeric: true, sort: (row) => row.Stats.RequestsPerSecond, cell: (row) => throughput(row.Stats) },
   { header: 'Success', numeric: true, sort: (row) => shownSuccess(row.Stats), cell: (row) => <SuccessRate stats={row.Stats} /> },
-  latencyColumn('p50', 'LatencyP50Ms'),
-  latencyColumn('p95', 'LatencyP95Ms'),
-  latencyColumn('p99', 'LatencyP99Ms'),
+  latencyColumn(50),
+  latencyColumn(95),
+  latencyColumn(99),
   { header: 'Denied', numeric: true, sort: (row) => row.Stats.Denied, cell: (row) => <Denied stats={row.Stats} /> },
 ];
 

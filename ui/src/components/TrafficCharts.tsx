@@ -2,7 +2,7 @@ import { get } from '../api/client';
 import { successRate } from '../api/health';
 import { changesUrl, type TimedChange } from '../api/history';
 import type { CallRates, CallStats, TrafficSeries } from '../api/mesh.generated';
-import { isIdle, pointTimes, seriesUrl } from '../api/traffic';
+import { isIdle, latencyOf, pointTimes, seriesUrl } from '../api/traffic';
 import { useApi, useQuery } from '../api/useQuery';
 import { useScope } from '../lib/router';
 import { count, latency, none, percent, rate } from '../lib/format';
@@ -39,11 +39,11 @@ function Charts({ series, total, changes }: { series: TrafficSeries; total?: Cal
           line('Denied', 'error-solid', (_, rates) => deniedShare(rates), { dashed: true }),
         ]} />
       </ChartCard>
-      <ChartCard title="Latency" value={latency(total?.LatencyP99Ms ?? null)} unit="p99">
+      <ChartCard title="Latency" value={latency(total ? latencyOf(total, 99) : null)} unit="p99">
         <Chart label="Latency" times={times} changes={changes} format={latency} lines={[
-          line('p50', 'teal', (stats) => stats.LatencyP50Ms),
-          line('p95', 'accent', (stats) => stats.LatencyP95Ms, { dashed: true }),
-          line('p99', 'violet', (stats) => stats.LatencyP99Ms),
+          line('p50', 'teal', (stats) => latencyOf(stats, 50)),
+          line('p95', 'accent', (stats) => latencyOf(stats, 95), { dashed: true }),
+          line('p99', 'violet', (stats) => latencyOf(stats, 99)),
         ]} />
       </ChartCard>
     </div>

@@ -10,21 +10,24 @@ internal static class TrafficText
     public static readonly string[] StatsColumns =
         ["SUCCESS", "RPS", "P50", "P95", "P99", "DENIED", "OPEN", "REQUESTS+", "CONNECTIONS+", "ERRORS+", "ABANDONED+", "FLAGS"];
 
+    /// <summary>A shorter wait is an ordinary turn that a report happened to find.</summary>
+    private const long NotableWaitMs = 5000;
+
     /// <summary>The cells of <see cref="StatsColumns"/>.</summary>
     public static string[] Cells(CallStats stats) =>
     [
         Percentage(stats.Abandoned > 0 ? stats.CompletionRate : stats.SuccessRate),
         Rate(stats.RequestsPerSecond),
-        Duration(stats.LatencyP50Ms),
-        Duration(stats.LatencyP95Ms),
-        Duration(stats.LatencyP99Ms),
+        Duration(stats.LatencyP50Ms ?? stats.Turns?.P50Ms),
+        Duration(stats.LatencyP95Ms ?? stats.Turns?.P95Ms),
+        Duration(stats.LatencyP99Ms ?? stats.Turns?.P99Ms),
         Count(stats.Denied),
         Count(stats.OpenConnections),
         Count(stats.Requests),
         Count(stats.Connections),
         Count(stats.Errors),
         Count(stats.Abandoned),
-        OrDash(string.Join(',', stats.Flags.Select(flag => $"{flag.Key}={Count(flag.Value)}"))),
+        OrDash(string.Join(',', Flags(stats))),
     ];
 
     /// <summary>A line for each gap. One that ended within the window also says when it was.</summary>
@@ -50,6 +53,12 @@ internal static class TrafficText
     public static string Source(string name) => name.Length > 0 ? name : "(external)";
 
     public static string OrDash(string text) => text.Length > 0 ? text : "-";
+
+    private static IEnumerable<string> Flags(CallStats stats)
+    {
+        var flags = stats.Flags.Select(flag => $"{flag.Key}={Count(flag.Value)}");
+        return stats.Turns is { OldestWaitMs: >= NotableWaitMs and var wait } ? flags.Append($"waiting={Duration(wait)}") : flags;
+    }
 
     /// <summary>Rounded down to two decimals, so that a single failure shows.</summary>
     private static string Percentage(double? share)

@@ -17,6 +17,7 @@ internal sealed class CallChecks
     private readonly TrafficSnapshot _traffic;
     private readonly Func<string, string, bool> _includes;
     private readonly IEnumerable<Finding> _overloads;
+    private readonly SlowCalls _slow;
     private readonly List<(CallFindings.FailingCalls Calls, CallExplainer? Explainer)> _failing;
 
     /// <param name="traffic">The last ten minutes.</param>
@@ -28,6 +29,10 @@ internal sealed class CallChecks
             facts.Sees.Service(source) && facts.Sees.Service(destination) && (includes(source) || includes(destination));
         var findings = new CallFindings(facts, traffic);
         _overloads = findings.Overloads.All(includes);
+        var byEnd = traffic.AllSeries
+            .SelectMany(series => new[] { series.Key.Source, series.Key.Destination }.Distinct(), (series, end) => (end, series))
+            .ToLookup(each => each.end, each => each.series);
+        _slow = new SlowCalls(facts, service => byEnd[service]);
         var found = findings.Find(_includes).OrderByDescending(calls => calls.Finding.Status);
         _failing = [.. found.Select((calls, i) => (calls, i < MaxExplained ? ExplainerOf(calls) : null))];
     }
@@ -38,6 +43,7 @@ internal sealed class CallChecks
     public IEnumerable<Finding> All() => _failing
         .Select(failing => WithCause(failing.Calls, failing.Explainer))
         .Concat(_overloads)
+        .Concat(_slow.Dependencies(_traffic.AllSeries.Select(series => series.Key.Destination).Distinct(), _includes))
         .Concat(new StoppedCalls(_facts, _traffic).Find(_includes));
 
     private CallExplainer? ExplainerOf(CallFindings.FailingCalls calls) =>
@@ -58,7 +64,7 @@ internal sealed class CallChecks
             .Where(result => result.Status >= Outcome.Warning)
             .MaxBy(result => result.Status);
         if (cause is null)
-            return finding;
+            return _slow.WithCause(finding, calls.Edge.Source, [calls.Edge.Destination]);
 
         var isCertain = cause.Status == Outcome.Error;
         var label = isCertain ? "Cause" : "Possible cause";

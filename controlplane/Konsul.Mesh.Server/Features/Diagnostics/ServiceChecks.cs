@@ -71,7 +71,7 @@ internal sealed class ServiceChecks(MeshFacts facts, Func<string, bool> includes
 
     public IEnumerable<Finding> Redis() => Each(proxies => _proxies.UnreachableRedis(proxies).Concat(RedisSetup(proxies)));
 
-    public IEnumerable<Finding> Health() => Each(_proxies.UnreachableApp).Concat(
+    public IEnumerable<Finding> Health() => Each(_proxies.UnreachableApp).Concat(facts.Avoidance.Of(includes)).Concat(
         from instance in facts.View.Catalog.AllInstances
         where instance.Kind != ServiceKind.ConnectProxy && facts.View.Catalog.StandingOf(instance) != Standing.Unselected
         group instance by instance.QualifiedName into service
@@ -91,6 +91,7 @@ internal sealed class ServiceChecks(MeshFacts facts, Func<string, bool> includes
     public IEnumerable<Finding> Endpoints() =>
         from upstream in Upstreams
         from cluster in ClustersOf(upstream.Path)
+        where !IsOnlyARouter(upstream.Path, cluster)
         let finding = _paths.Endpoints(upstream.Path, cluster, upstream.Callers)
         where finding.Status != Outcome.Ok
         select finding.About($"{upstream.Source} => {upstream.Path.Service}");
@@ -113,6 +114,13 @@ internal sealed class ServiceChecks(MeshFacts facts, Func<string, bool> includes
 
     private static IEnumerable<string> ClustersOf(UpstreamPath path) =>
         path.Rules.SelectMany(r => r.Shares).Where(s => s.Parts > 0).Select(s => s.Cluster).Distinct();
+
+    /// <summary>A name that has only ever been a router needs no instances for the requests that match none of its routes.</summary>
+    private bool IsOnlyARouter(UpstreamPath path, string cluster) =>
+        cluster == path.Clusters[0].Name && path.Rules.Length > 1
+        && !path.Rules.SkipLast(1).SelectMany(rule => rule.Shares).Any(share => share.Cluster == cluster)
+        && path.Clusters[0].IsIn(facts.Datacenter) && !facts.View.Catalog.HasService(path.Service)
+        && facts.ReceiversOf(path.Service).Count == 0 && facts.LastReportOf(path.Service) is null;
 
     private IEnumerable<Finding> RedisSetup(IReadOnlyList<ServiceInstance> proxies)
     {

@@ -146,6 +146,7 @@ internal sealed class EdgeSeries(MemoryAccount account, long baseMs, byte[] reco
         }
 
         sum.Values[TrafficStats.OpenIndex] /= end - start;
+        sum.Turns?.Waiting /= end - start;
         SeriesRecords.Write(to, start - baseMs, end - start, sum);
     }
 

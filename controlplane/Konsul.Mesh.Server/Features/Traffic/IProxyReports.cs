@@ -7,4 +7,10 @@ internal interface IProxyReports
     IReadOnlyList<ReportingProxy> ProxiesOn(string node);
 
     IReadOnlyList<ReportingProxy> ProxiesOf(string service);
+
+    /// <summary>Those whose last report lists an endpoint that they avoid.</summary>
+    IReadOnlyList<ReportingProxy> ProxiesThatAvoid();
+
+    /// <summary>For how long this server has known of a proxy that has never reported; null if it has reported.</summary>
+    TimeSpan? TimeWithoutFirstReport(string node, string id);
 }

@@ -78,6 +78,7 @@ internal static class ReportValidator
         AppError = DisplayText.Of(status.AppError, 256),
         CertificateErrors = { status.CertificateErrors.Take(4).Select(error => DisplayText.Of(error, 256)) },
         Conditions = { status.Conditions.Take(LastingCondition.MaxCount).Select(Limit) },
+        Avoided = { status.Avoided.Where(avoided => IsService(avoided.Service)).Take(AvoidanceReason.MaxReported).Select(Limit) },
         MemoryShortage = status.MemoryShortage is not { } memory ? null : new MemoryShortageStatus
         {
             LimitBytes = memory.LimitBytes,
@@ -143,6 +144,8 @@ internal static class ReportValidator
         Truncate(edge.Latency, LatencyBuckets.Bounds.Length + 1);
         for (var i = 0; i < edge.Latency.Count; i++)
             edge.Latency[i] = Math.Min(edge.Latency[i], MaxCount);
+        if (edge.Turns is { Counts.Count: > TurnBuckets.Count })
+            edge.Turns = null;
         if (edge.Flags.Count == 0)
             return;
         var flags = edge.Flags.Where(f => f.Key.Length is > 0 and <= 8 && f.Key.All(char.IsAsciiLetterUpper)).Take(TrafficStats.MaxFlags)
@@ -150,6 +153,14 @@ internal static class ReportValidator
         edge.Flags.Clear();
         edge.Flags.Add(flags);
     }
+
+    private static AvoidedEndpointReport Limit(AvoidedEndpointReport avoided) => new()
+    {
+        Service = avoided.Service,
+        Datacenter = DisplayText.Of(avoided.Datacenter),
+        Id = DisplayText.Of(avoided.Id, MaxPath),
+        Reason = DisplayText.Of(avoided.Reason),
+    };
 
     private static void Limit(CallReport call)
     {

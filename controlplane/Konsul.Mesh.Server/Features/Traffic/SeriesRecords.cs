@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Numerics;
 using System.Text;
+using Konsul.Mesh.Model.Traffic;
 
 namespace Konsul.Mesh.Server.Features.Traffic;
 
@@ -11,12 +12,16 @@ namespace Konsul.Mesh.Server.Features.Traffic;
 /// </summary>
 /// <remarks>
 /// Servers of different releases exchange this format. The client errors are the upper 32 bits of the length.
-/// Each <see cref="RequestOutcome"/> is written like a flag of one lowercase letter, while the letters of real flags are uppercase.
+/// Each <see cref="RequestOutcome"/> is written like a flag of one lowercase letter, while the letters of real flags are uppercase. The
+/// <see cref="TurnCounts"/> use the codes above the letters in the same way. A reader skips the codes that it does not know.
 /// </remarks>
 internal ref struct SeriesRecords(ReadOnlySpan<byte> data, long baseMs)
 {
-    private const int MaxRecord = 1024;
+    private const int MaxRecord = 4096;
     private const byte FirstOutcomeLetter = (byte)'a';
+    private const byte WaitingCode = 126;
+    private const byte OldestWaitCode = 127;
+    private const byte FirstTurnCode = 128;
 
     private readonly ReadOnlySpan<byte> _data = data;
     private int _body;
@@ -49,12 +54,13 @@ internal ref struct SeriesRecords(ReadOnlySpan<byte> data, long baseMs)
         }
 
         for (var i = 0; i < TrafficStats.OutcomeCount; i++)
+            PutCoded(record, ref length, FirstOutcomeLetter + i, stats.CountOf((RequestOutcome)i));
+        if (stats.Turns is { } turns)
         {
-            if (stats.CountOf((RequestOutcome)i) is not (> 0 and var count))
-                continue;
-            Put(record, ref length, 1);
-            record[length++] = (byte)(FirstOutcomeLetter + i);
-            Put(record, ref length, (ulong)count);
+            PutCoded(record, ref length, WaitingCode, turns.Waiting);
+            PutCoded(record, ref length, OldestWaitCode, turns.OldestWaitMs);
+            for (var i = 0; i < turns.Buckets.Length; i++)
+                PutCoded(record, ref length, FirstTurnCode + i, turns.Buckets[i]);
         }
 
         var header = 0;
@@ -98,12 +104,27 @@ internal ref struct SeriesRecords(ReadOnlySpan<byte> data, long baseMs)
             var length = (int)Get(ref at);
             var letters = _data.Slice(at, length);
             at += length;
-            var count = Get(ref at) * counts;
-            if (letters is not [>= FirstOutcomeLetter and var letter])
-                stats.AddFlag(Encoding.ASCII.GetString(letters), count);
-            else if (letter - FirstOutcomeLetter is < TrafficStats.OutcomeCount and var outcome)
-                stats.AddOutcome((RequestOutcome)outcome, count);
+            var value = Get(ref at);
+            if (letters is not [>= FirstOutcomeLetter and var code])
+                stats.AddFlag(Encoding.ASCII.GetString(letters), value * counts);
+            else if (code - FirstOutcomeLetter is < TrafficStats.OutcomeCount and var outcome)
+                stats.AddOutcome((RequestOutcome)outcome, value * counts);
+            else if (code is >= FirstTurnCode and < FirstTurnCode + TurnBuckets.Count)
+                (stats.Turns ??= new()).Buckets[code - FirstTurnCode] += value * counts;
+            else if (code == WaitingCode && open > 0)
+                (stats.Turns ??= new()).Waiting += value * open;
+            else if (code == OldestWaitCode && open > 0)
+                (stats.Turns ??= new()).OldestWaitMs = Math.Max(stats.Turns.OldestWaitMs, value);
         }
+    }
+
+    private static void PutCoded(Span<byte> to, ref int at, int code, double value)
+    {
+        if (value < 0.5)
+            return;
+        Put(to, ref at, 1);
+        to[at++] = (byte)code;
+        Put(to, ref at, (ulong)(value + 0.5));
     }
 
     private static void Put(Span<byte> to, ref int at, ulong value)

@@ -42,6 +42,9 @@ internal sealed class TrafficStats
     /// <summary>Not among <see cref="Values"/>, because a 0.5.0 server cannot read a record with more of those.</summary>
     public double ClientErrorsValue { get; set; }
 
+    /// <summary>Null unless TCP connections had a turn, or a client is waiting.</summary>
+    public TurnCounts? Turns { get; set; }
+
     public long Requests => Count(RequestsIndex);
 
     public long Connections => Count(ConnectionsIndex);
@@ -86,7 +89,7 @@ internal sealed class TrafficStats
 
     public IReadOnlyDictionary<string, double> Flags => _flags ?? NoFlags;
 
-    public bool IsEmpty => RequestsPerSecond == 0 && Values.AsSpan().IndexOfAnyExcept(0d) < 0;
+    public bool IsEmpty => RequestsPerSecond == 0 && Turns is null && Values.AsSpan().IndexOfAnyExcept(0d) < 0;
 
     /// <summary>Outcomes alone, as of requests that have not ended, do not count for <see cref="IsEmpty"/>.</summary>
     public bool HasOutcomes => _outcomes.AsSpan().ContainsAnyExcept(0d);
@@ -104,6 +107,7 @@ internal sealed class TrafficStats
         Array.Clear(Values);
         _outcomes.AsSpan().Clear();
         _flags?.Clear();
+        Turns = null;
         RequestsPerSecond = ClientErrorsValue = 0;
     }
 
@@ -118,6 +122,8 @@ internal sealed class TrafficStats
             Values[LatencyIndex + i] = edge.Latency[i];
         if (edge.Outcomes is { } outcomes)
             AddOutcomes(outcomes, edge.Requests, edge.Connections);
+        if (edge is { Protocol: Protocol.Tcp, Turns: { } turns })
+            Turns = TurnCounts.Of(turns);
         if (edge.Flags.Count == 0)
             return;
         foreach (var (flag, count) in edge.Flags)
@@ -140,6 +146,8 @@ internal sealed class TrafficStats
         RequestsPerSecond += other.RequestsPerSecond * weight;
         for (var i = 0; i < other._outcomes?.Length; i++)
             AddOutcome((RequestOutcome)i, other._outcomes[i] * weight);
+        if (other.Turns is { } turns)
+            (Turns ??= new()).Add(turns, weight);
         foreach (var (flag, count) in other._flags ?? NoFlags)
             AddFlag(flag, count * weight);
     }
@@ -172,6 +180,7 @@ internal sealed class TrafficStats
         LatencyP99Ms = Round(LatencyMs(0.99), LatencyDigits),
         Connections = Connections,
         OpenConnections = knowsOpen ? OpenConnections : null,
+        Turns = Turns?.ToTurnStats(),
         RequestBytes = Count(RequestBytesIndex),
         ResponseBytes = Count(ResponseBytesIndex),
         Flags = RoundedFlags(),

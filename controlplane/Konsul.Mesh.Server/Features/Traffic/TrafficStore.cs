@@ -39,6 +39,17 @@ internal sealed class TrafficStore(TrafficSettings settings, string datacenter, 
 
     public IReadOnlyList<ReportingProxy> ProxiesOf(string service) => Locked(() => Reporting(_state.Ledger.ProxiesOf([service])));
 
+    public IReadOnlyList<ReportingProxy> ProxiesThatAvoid() =>
+        Locked(() => Reporting(_state.Ledger.Proxies.Where(proxy => proxy.Status is { Avoided.Count: > 0 })));
+
+    public TimeSpan? TimeWithoutFirstReport(string node, string id) =>
+        Locked<TimeSpan?>(() => _state.Ledger.ProxiesOn(node).FirstOrDefault(proxy => proxy.Id == id) switch
+        {
+            null => TimeSpan.Zero,
+            { LastReportMs: 0 } tracked => TimeSpan.FromMilliseconds(Now - tracked.FirstSeenMs),
+            _ => null,
+        });
+
     /// <summary>Validates and stores a report of an authorized proxy. It may change <paramref name="report"/>.</summary>
     /// <returns>The number of the newest entry that other servers can pull after it.</returns>
     public ulong Record(string node, string proxyId, string service, ProxyReport report, Func<string, bool>? standsFor = null)

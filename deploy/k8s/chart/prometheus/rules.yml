@@ -21,6 +21,21 @@ groups:
           histogram_quantile(0.99,
             sum by (le, datacenter, source_namespace, source_service, destination_namespace, destination_service) (
               rate(konsul_mesh_request_duration_seconds_bucket{reporter="source"}[5m])))
+      # A wait that goes on stands in for the turns that it holds up.
+      - record: konsul:tcp_latency:2m
+        expr: |-
+          clamp_max(max by (datacenter, source_namespace, source_service, destination_namespace, destination_service) (
+            konsul_mesh_tcp_oldest_wait_seconds{reporter="source"}) > 5, 10)
+          or sum by (datacenter, source_namespace, source_service, destination_namespace, destination_service) (
+            rate(konsul_mesh_tcp_turn_duration_seconds_sum{reporter="source"}[2m]))
+          / (sum by (datacenter, source_namespace, source_service, destination_namespace, destination_service) (
+            rate(konsul_mesh_tcp_turn_duration_seconds_count{reporter="source"}[2m])) > 0)
+      - record: konsul:served_latency:2m
+        expr: |-
+          sum by (datacenter, destination_namespace, destination_service) (
+            rate(konsul_mesh_request_duration_seconds_sum{reporter="destination"}[2m]))
+          / (sum by (datacenter, destination_namespace, destination_service) (
+            rate(konsul_mesh_request_duration_seconds_count{reporter="destination"}[2m])) > 0)
 
       - alert: KonsulHighErrorRatio
         expr: |-
@@ -75,6 +90,21 @@ groups:
             {{ $labels.source_service }} gives up on {{ $value | humanizePercentage }} of its calls
             to {{ $labels.destination_service }} before they get a response.
           fix: Run `konsulctl check`, which says whether the calls reach the app.
+      # A blocking command that falls idle looks like a slow query, so the requests to the caller must have become slow too. The usual
+      # latency is the lower quartile of the last hour, which the incident does not raise for 45 minutes.
+      - alert: KonsulSlowTcpService
+        expr: |-
+          konsul:tcp_latency:2m > 3 * quantile_over_time(0.25, konsul:tcp_latency:2m[60m]) + 0.005
+          and on (datacenter, source_namespace, source_service) label_replace(label_replace(
+            konsul:served_latency:2m > 3 * quantile_over_time(0.25, konsul:served_latency:2m[60m]) + 0.1,
+            "source_service", "$1", "destination_service", "(.*)"), "source_namespace", "$1", "destination_namespace", "(.*)")
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            {{ $labels.destination_service }} takes {{ $value | humanizeDuration }} to respond to {{ $labels.source_service }},
+            whose own requests have become slow.
+          fix: Look for slow queries, locks and overload there. `konsulctl check` shows who waits for it.
       # A caller that sends plain TCP reports no requests, so both ends are looked at.
       - alert: KonsulProtocolMismatch
         expr: |-
@@ -111,6 +141,13 @@ groups:
         annotations:
           summary: Proxies have ejected {{ $value | humanizePercentage }} of the endpoints of {{ $labels.cluster }}.
           fix: Find the failing instances with `konsulctl proxy config endpoints` on a caller, and repair or remove them.
+      - alert: KonsulInstanceAvoided
+        expr: count by (datacenter, destination_namespace, destination_service, destination_instance) (konsul_proxy_upstream_avoided)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.destination_instance }} passes its health checks, but {{ $value }} callers avoid it.'
+          fix: Run `konsulctl check`, which says why. Repair or restart that instance.
 
   - name: konsul-proxies
     rules:

@@ -38,6 +38,8 @@ internal sealed class FastPathRequest : FastPathRequestView
 
     public override bool CanReplay => Sender.CanReplay;
 
+    protected override long BytesReceived => Sender.BytesReceived;
+
     public override CancellationToken Aborted => _client.Aborted;
 
     /// <summary>Parses a request head. If it is plain, <see cref="TryStart"/> must follow.</summary>
@@ -185,7 +187,7 @@ internal sealed class FastPathRequest : FastPathRequestView
         Idle.Stop();
         EndEdits();
         Message.Clear();
-        End(_response.Status, _response.HeadGrpcStatus, Sender.BytesReceived, BytesRelayed ?? 0, now);
+        End(_response.Status, _response.HeadGrpcStatus, BytesRelayed ?? 0, now);
         ForgetEdits();
         Compressor = null;
         Sender.Reset();

@@ -156,6 +156,7 @@ internal sealed class ResponseWriter(FastPathRequest request, IFastPathClient cl
                     count = framing == BodyFraming.None ? 0 : count;
                     Message.AdvanceBody(count, isChunked);
                     (length, hasStarted) = (length + count, hasStarted || count > 0);
+                    request.BytesRelayed = gzip?.SourceLength ?? length;
                     more = body.ReadAsync(Memory<byte>.Empty);
                 }
                 catch (Exception e) when (IsFailure(e) && hasStarted && framing == BodyFraming.Chunked && CanSendGrpcStatus(exchange))

@@ -30,6 +30,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
 {
     private bool _hasResponse;
     private volatile bool _isResponseStreamed;
+    private ByteCursor _reported;
     private long _respondedAt;
 
     public ConnectionState Connection => connection;
@@ -143,6 +144,9 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
 
     /// <summary>Canceled when the client has gone.</summary>
     public abstract CancellationToken Aborted { get; }
+
+    /// <summary>The bytes of the request's body so far. A report reads it from another thread.</summary>
+    protected virtual long BytesReceived => 0;
 
     private bool IsBehindTrustedProxy => TrustedHops > 0 || connection.IsTlsOffloaded;
 
@@ -287,6 +291,8 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
     OpenRequest IActiveRequest.Describe() =>
         new(this, Started, IsGrpc, _hasResponse, Called) { StreamingSince = _isResponseStreamed ? _respondedAt : null };
 
+    ByteCounts IActiveRequest.TakeUnreportedBytes() => _reported.Advance(new ByteCounts(BytesReceived, BytesRelayed ?? 0));
+
     /// <summary>Thread-safe while the request runs: the state that it reads no longer changes.</summary>
     bool IActiveRequest.IsAllowedBy(RequestPermissions permissions) =>
         RequestAuthorizer.Allows(permissions, this, new(services.Tokens, this, Target.Text, metrics: null));
@@ -308,6 +314,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         (Cluster, Tokens, BytesRelayed, TrailingGrpcStatus) = (null, null, null, null);
         (_hasResponse, IsOverdue) = (false, false);
         _isResponseStreamed = false;
+        _reported = default;
         IsRepeat = false;
         connection.Requests.Enter(this);
         connection.Pending.Dispose();
@@ -330,7 +337,7 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
 
     /// <summary>Reports the request and unregisters it.</summary>
     /// <param name="grpcStatus">The one in the response headers.</param>
-    protected void End(int status, int? grpcStatus, long bytesReceived, long bytesSent, long now)
+    protected void End(int status, int? grpcStatus, long bytesSent, long now)
     {
         var blamesClient = Flag is ResponseFlag.DC or ResponseFlag.DPE;
         if (blamesClient && connection.IsShed)
@@ -346,8 +353,9 @@ internal abstract class ProxyRequest(ConnectionState connection, ForwardingServi
         var ended = new CompletedRequest(this, Lane, duration, status, flag)
         {
             StreamLatency = isStream ? services.Time.GetElapsedTime(Started, _respondedAt) : null,
-            BytesReceived = bytesReceived,
+            BytesReceived = BytesReceived,
             BytesSent = bytesSent,
+            UnreportedBytes = _reported.Advance(new ByteCounts(BytesReceived, bytesSent)),
             GrpcStatus = IsGrpc ? TrailingGrpcStatus ?? grpcStatus ?? GrpcStatus.OfAborted(flag) : null,
             IsPeerFlag = flag != Flag,
             Cluster = Cluster,

@@ -165,7 +165,7 @@ internal sealed class RequestAttempts(ProxyRequest request, int maxAttempts, Ret
         Timeouts?.Begin();
 
         // Hedge a probe, so that the caller does not wait for an endpoint that is probably hung.
-        var delay = Policy.Retry.HedgeDelay == TimeSpan.Zero && IsProbe ? Endpoint.Load.ResponseDeadline : Policy.Retry.HedgeDelay;
+        var delay = Policy.Retry.HedgeDelay == TimeSpan.Zero && IsProbe ? Endpoint.Health.Responses.Deadline : Policy.Retry.HedgeDelay;
         Hedge = delay > TimeSpan.Zero && MayHedge ? new RequestHedge(this, credentials, delay, time) : null;
     }
 

@@ -212,10 +212,10 @@ internal sealed class TcpProxy(
                 }
                 else
                 {
-                    endpoint.Load.RecordResponse(now);
+                    endpoint.Health.OnResponse(now);
                 }
 
-                endpoint.AllowConcurrency();
+                endpoint.Health.OnStreamBegan();
                 return (endpoint, stream, ResponseFlag.None);
             }
             catch (OperationCanceledException)

@@ -76,6 +76,8 @@ internal sealed class RequestContext : ProxyRequest
         HttpMethods.IsHead(Method) || Http.Response.StatusCode is StatusCodes.Status204NoContent or StatusCodes.Status304NotModified ? 0
         : BytesRelayed ?? Http.Response.ContentLength ?? 0;
 
+    protected override long BytesReceived => Body.Count;
+
     /// <summary>Whether the upstream's response headers have arrived.</summary>
     public bool HasResponse { get; set; }
 
@@ -175,7 +177,7 @@ internal sealed class RequestContext : ProxyRequest
         {
             MemoryShare?.Dispose();
             var grpcStatus = IsGrpc ? GrpcStatus.OfHeaders(Http.Response) : null;
-            End(Http.Response.StatusCode, grpcStatus, Body.Count, BytesSent, Services.Time.GetTimestamp());
+            End(Http.Response.StatusCode, grpcStatus, BytesSent, Services.Time.GetTimestamp());
         }
 
         Upgraded?.Dispose();

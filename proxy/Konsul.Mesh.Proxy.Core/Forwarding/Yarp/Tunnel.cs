@@ -20,7 +20,7 @@ namespace Konsul.Mesh.Proxy.Core.Forwarding.Yarp;
 /// <item>The pipeline's stages return, and leave their counts in <see cref="Claims"/>.</item>
 /// <item>The HTTP server drops the request, and an HTTP/1.1 connection as well. Its host then calls <see cref="RunAsync"/>.</item>
 /// </list>
-/// The request is reported when the tunnel ends, with the latency of its upgrade. Traffic reports count its bytes as they pass.
+/// The request is reported when the tunnel ends, with the latency of its upgrade. Its bytes are counted as they pass.
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "RunAsync disposes the activity.")]
 internal sealed class Tunnel : IActiveRequest
@@ -41,8 +41,7 @@ internal sealed class Tunnel : IActiveRequest
     private readonly long _bytesReceived;
     private readonly long _bytesSent;
     private ResponseFlag _flag;
-    private ByteCounts _reported;
-    private bool _hasEnded;
+    private ByteCursor _reported;
 
     private Tunnel(RequestContext request, TunnelClient client, UpgradedContent upstream, TimeSpan idleTimeout, TimeProvider time)
     {
@@ -127,15 +126,8 @@ internal sealed class Tunnel : IActiveRequest
     OpenRequest IActiveRequest.Describe() =>
         new(_request, _started, IsGrpc: false, HasResponse: true, _called) { StreamingSince = _started };
 
-    ByteCounts IActiveRequest.TakeUnreportedBytes()
-    {
-        lock (_activity)
-        {
-            var before = _reported;
-            _reported = _hasEnded ? before : new ByteCounts(_activity.BytesReceived, _activity.BytesSent);
-            return new ByteCounts(_reported.Received - before.Received, _reported.Sent - before.Sent);
-        }
-    }
+    public ByteCounts TakeUnreportedBytes() =>
+        _reported.Advance(new ByteCounts(_bytesReceived + _activity.BytesReceived, _bytesSent + _activity.BytesSent));
 
     bool IActiveRequest.IsAllowedBy(RequestPermissions permissions)
     {
@@ -147,18 +139,13 @@ internal sealed class Tunnel : IActiveRequest
     {
         _upstream.Dispose();
         Claims.Release();
-        lock (_activity)
-        {
-            _hasEnded = true;
-        }
-
         var hasTimedOut = _flag == ResponseFlag.None && activity.Idle.IsCancellationRequested;
         var flag = hasTimedOut ? ResponseFlag.UT : _flag;
         var ended = new CompletedRequest(_request, Lane.Pipeline, _time.GetElapsedTime(_started), _status, flag)
         {
             BytesReceived = _bytesReceived + activity.BytesReceived,
             BytesSent = _bytesSent + activity.BytesSent,
-            ReportedBytes = _reported,
+            UnreportedBytes = TakeUnreportedBytes(),
             StreamLatency = _latency,
             Cluster = _cluster,
             Called = _called,

@@ -155,6 +155,38 @@ tests:
           - {labels: '{alertname="KonsulPeeringDown"}', value: 1}
           - {labels: '{alertname="KonsulTargetDown"}', value: 1}
 
+  # From minute 30, db is slow for reviews, ledger hangs for billing, and the queue of worker is idle. Only worker serves no requests.
+  - interval: 1m
+    input_series:
+      - series: konsul_mesh_tcp_turn_duration_seconds_count{reporter="source", source_service="reviews", destination_service="db"}
+        values: 0+60x60
+      - series: konsul_mesh_tcp_turn_duration_seconds_sum{reporter="source", source_service="reviews", destination_service="db"}
+        values: 0+0.06x30 134+132x29
+      - series: konsul_mesh_tcp_turn_duration_seconds_count{reporter="source", source_service="billing", destination_service="ledger"}
+        values: 0+60x30 1800x29
+      - series: konsul_mesh_tcp_turn_duration_seconds_sum{reporter="source", source_service="billing", destination_service="ledger"}
+        values: 0+1x30 30x29
+      - series: konsul_mesh_tcp_oldest_wait_seconds{reporter="source", source_service="billing", destination_service="ledger"}
+        values: _x31 60+60x29
+      - series: konsul_mesh_tcp_turn_duration_seconds_count{reporter="source", source_service="worker", destination_service="queue"}
+        values: 0+60x60
+      - series: konsul_mesh_tcp_turn_duration_seconds_sum{reporter="source", source_service="worker", destination_service="queue"}
+        values: 0+0.06x30 62+60x29
+      - {series: 'konsul_mesh_request_duration_seconds_count{reporter="destination", destination_service="reviews"}', values: 0+60x60}
+      - {series: 'konsul_mesh_request_duration_seconds_sum{reporter="destination", destination_service="reviews"}', values: 0+1x30 163+133x29}
+      - {series: 'konsul_mesh_request_duration_seconds_count{reporter="destination", destination_service="billing"}', values: 0+60x60}
+      - {series: 'konsul_mesh_request_duration_seconds_sum{reporter="destination", destination_service="billing"}', values: 0+1x30 930+900x29}
+      - series: konsul_proxy_upstream_avoided{instance="p1", destination_service="api", destination_instance="n1/api", reason="unresponsive"}
+        values: _x31 1x29
+    promql_expr_test:
+      - {eval_time: 29m, expr: 'ALERTS', exp_samples: []}
+      - eval_time: 40m
+        expr: count by (alertname, destination_service) (ALERTS{alertstate="firing"})
+        exp_samples:
+          - {labels: '{alertname="KonsulSlowTcpService", destination_service="db"}', value: 1}
+          - {labels: '{alertname="KonsulSlowTcpService", destination_service="ledger"}', value: 1}
+          - {labels: '{alertname="KonsulInstanceAvoided", destination_service="api"}', value: 1}
+
   # A proxy that was never scraped.
   - interval: 1m
     input_series:

@@ -53,7 +53,7 @@ public sealed class ConsistentHashPolicyTests
     {
         var cluster = Of(algorithm, 5);
         var before = Enumerable.Range(0, Keys).Select(key => cluster.Pick(Key(key))).ToList();
-        cluster.Loads[2].Add(ExclusionReason.Ejected);
+        cluster.Loads[2].Health.OnEjected(until: long.MaxValue);
 
         var after = Enumerable.Range(0, Keys).Select(key => cluster.Pick(Key(key))).ToList();
 

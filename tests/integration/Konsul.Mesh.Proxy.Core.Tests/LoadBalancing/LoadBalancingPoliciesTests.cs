@@ -29,7 +29,7 @@ public sealed class LoadBalancingPoliciesTests
     public void Pick_WhenAnEndpointIsOut_SkipsIt(BalancingAlgorithm algorithm)
     {
         var cluster = Of(algorithm, 1, 1, 1);
-        cluster.Loads[1].Add(ExclusionReason.Ejected);
+        cluster.Loads[1].Health.OnEjected(until: long.MaxValue);
 
         var picks = cluster.Count(1000);
 
@@ -42,7 +42,8 @@ public sealed class LoadBalancingPoliciesTests
     public void Pick_OnProbation_TakesOneRequestAtATime(BalancingAlgorithm algorithm)
     {
         var cluster = Of(algorithm, 1, 1);
-        cluster.Loads[1].Add(ExclusionReason.OnProbation);
+        cluster.Loads[1].Health.OnEjected(until: 0);
+        cluster.Loads[1].Health.OnEjectionEnded();
         Assert.InRange(cluster.Count(200)[1], 50, 150);
 
         cluster.Loads[1].Begin(cluster.Now);
@@ -55,8 +56,8 @@ public sealed class LoadBalancingPoliciesTests
     public void Pick_WithAllOut_FindsNone(BalancingAlgorithm algorithm)
     {
         var cluster = Of(algorithm, 1, 1);
-        cluster.Loads[0].Add(ExclusionReason.Ejected);
-        cluster.Loads[1].Add(ExclusionReason.Unhealthy);
+        cluster.Loads[0].Health.OnEjected(until: long.MaxValue);
+        cluster.Loads[1].Health.OnCheckFailed();
 
         Assert.Equal(-1, cluster.Pick());
         Assert.Equal(-1, Of(algorithm).Pick());
@@ -108,7 +109,7 @@ public sealed class LoadBalancingPoliciesTests
     {
         int[] weights = [65_535, .. Enumerable.Repeat(1, endpoints - 1)];
         var cluster = new Trial(new Balancing { Algorithm = BalancingAlgorithm.LeastRequest, ChoiceCount = 100 }, weights);
-        Array.ForEach(cluster.Loads, load => load.Add(ExclusionReason.Ejected));
+        Array.ForEach(cluster.Loads, load => load.Health.OnEjected(until: long.MaxValue));
 
         Assert.Equal(-1, cluster.Pick());
     }

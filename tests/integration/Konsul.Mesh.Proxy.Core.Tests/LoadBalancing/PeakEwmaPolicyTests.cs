@@ -111,7 +111,7 @@ public sealed class PeakEwmaPolicyTests
             cluster.Now += 1000;
             for (var i = 0; i < requests; i++)
             {
-                cluster.Loads[1].RecordCancellation(cluster.Now);
+                cluster.Loads[1].Health.Responses.OnCanceled(cluster.Now);
                 cluster.Loads[1].End();
             }
         }
@@ -125,7 +125,7 @@ public sealed class PeakEwmaPolicyTests
         for (var i = 0; i < 3; i++)
         {
             cluster.Loads[1].Begin(cluster.Now);
-            cluster.Loads[1].RecordCancellation(cluster.Now);
+            cluster.Loads[1].Health.Responses.OnCanceled(cluster.Now);
             cluster.Loads[1].End();
         }
 
@@ -163,9 +163,9 @@ public sealed class PeakEwmaPolicyTests
     public void Pick_WithANewcomer_GivesItTrafficAtOnce()
     {
         var cluster = Of(1, 1, 1);
-        cluster.Loads[2].ConnectFailed(long.MaxValue / 2, 0);
+        cluster.Loads[2].Health.OnConnectFailed(long.MaxValue / 2, 0);
         cluster.Simulate(500, _ => 2);
-        cluster.Loads[2].ConnectSucceeded();
+        cluster.Loads[2].Health.OnConnected();
         cluster.Loads[2].Pass = cluster.Loads[0].Pass;
 
         var picks = cluster.Simulate(300, _ => 2);
@@ -190,7 +190,7 @@ public sealed class PeakEwmaPolicyTests
     public void Pick_WhenAConnectionWasRefused_PassesOverTheEndpointForAWhile()
     {
         var cluster = Of(1, 1, 1);
-        cluster.Loads[1].ConnectFailed(cluster.Now, 1);
+        cluster.Loads[1].Health.OnConnectFailed(cluster.Now, 1);
 
         var during = Enumerable.Range(0, 50).Select(_ => cluster.Pick()).ToList();
         cluster.Now += 200;

@@ -79,7 +79,7 @@ internal sealed class SimulatedService
     {
         if (UsesLeastConnections)
         {
-            return caller.Loads.Index().MinBy(load => (load.Item.Pending, load.Item.LastRequest)).Index;
+            return caller.Loads.Index().MinBy(load => (load.Item.Pending, load.Item.Health.Responses.LastRequest)).Index;
         }
 
         var from = new Candidates { Loads = caller.Loads, Now = _now, Random = _draws, SlowStart = _slowStart };

@@ -80,6 +80,8 @@ public sealed class ActiveRequestsTests
 
         public bool IsOverdue { get; set; }
 
+        public ByteCounts TakeUnreportedBytes() => default;
+
         public OpenRequest Describe() => throw new NotSupportedException();
 
         public bool IsAllowedBy(RequestPermissions permissions) => true;

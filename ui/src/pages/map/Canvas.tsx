@@ -1,6 +1,6 @@
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import type { MapNode, ServiceMap } from '../../api/mesh.generated';
-import { isIdle } from '../../api/traffic';
+import { isIdle, latencyOf } from '../../api/traffic';
 import { theme } from '../../lib/theme';
 import { Icon, IconButton } from '../../components/Icon';
 import { throughput } from '../../components/Stats';
@@ -23,7 +23,8 @@ interface CanvasProps {
 function caption({ Kind, Services, Stats }: MapNode) {
   if (Kind === 'group') return plural(Services, 'service');
   if (isIdle(Stats)) return Kind === 'service' ? 'No inbound calls' : Kind === 'gateway' ? 'Gateway' : 'External';
-  return Stats.LatencyP99Ms === null ? throughput(Stats) : `${throughput(Stats)} · ${latency(Stats.LatencyP99Ms)}`;
+  const p99 = latencyOf(Stats, 99);
+  return p99 === null ? throughput(Stats) : `${throughput(Stats)} · ${latency(p99)}`;
 }
 
 /** All edges as one path, which costs a fraction of what as many Cytoscape elements would. */

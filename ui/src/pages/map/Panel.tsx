@@ -1,6 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { CallStats, MapEdge, MapNode, ServiceMap } from '../../api/mesh.generated';
+import { latencyOf } from '../../api/traffic';
 import { editorHref, href, serviceHref } from '../../lib/router';
 import { Icon, IconButton } from '../../components/Icon';
 import { Notice } from '../../components/Notice';
@@ -28,9 +29,10 @@ function Figures({ stats }: { stats: CallStats }) {
         Rate: throughput(stats),
         Success: <SuccessRate stats={stats} />,
         Denied: <Denied stats={stats} />,
-        p50: latency(stats.LatencyP50Ms),
-        p95: latency(stats.LatencyP95Ms),
-        p99: latency(stats.LatencyP99Ms),
+        p50: latency(latencyOf(stats, 50)),
+        p95: latency(latencyOf(stats, 95)),
+        p99: latency(latencyOf(stats, 99)),
+        ...(stats.Turns?.Waiting ? { 'Oldest wait': latency(stats.Turns.OldestWaitMs) } : {}),
       }} />
       <Flags stats={stats} />
     </>

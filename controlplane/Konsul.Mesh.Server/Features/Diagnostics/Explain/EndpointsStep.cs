@@ -14,7 +14,8 @@ internal sealed class EndpointsStep(MeshFacts facts, ResolvedCall call, RoutedCa
     {
         var health = routed.Hops.Select(hop => HealthOf(hop.Share));
         var proxyProblems = routed.Hops.SelectMany(hop => ProblemsOfReceivers(hop.Target));
-        var merged = RoutedCall.Merge(health.Concat(proxyProblems));
+        var avoided = facts.Avoidance.Of(service => routed.Hops.Exists(hop => hop.Target.PeeredService == service));
+        var merged = RoutedCall.Merge([.. health, .. proxyProblems, .. avoided]);
         return merged with { Details = [.. merged.Details, .. HeldVersions()] };
     }
 

@@ -10,6 +10,8 @@ internal sealed class SourceStep(MeshFacts facts, ResolvedCall call)
 {
     public const string Name = "source";
 
+    private static readonly TimeSpan RecentCalls = TimeSpan.FromSeconds(15);
+
     private readonly ProxyFindings _proxies = new(facts);
 
     public Finding Explain(TrafficSnapshot traffic)
@@ -17,20 +19,41 @@ internal sealed class SourceStep(MeshFacts facts, ResolvedCall call)
         if (call.SourcePeer.Length > 0)
             return new PeeringFindings(facts).State(call.SourcePeer);
         if (call.SourceProxies.Count > 0)
-            return StateOfProxies();
+            return StateOfProxies(traffic);
         if (facts.Refusals.OfService(call.Source).FirstOrDefault() is { } refusal)
-            return refusal;
+            return OnItsLastConfiguration(refusal);
         if (facts.View.Catalog.ConnectInstances(call.Source).Any())
             return Finding.Ok($"{call.Source} is Connect-native, so it opens its own connections.");
         return CallsFromAnotherDatacenter(traffic) ?? MissingProxy();
     }
 
-    private Finding StateOfProxies()
+    /// <summary>A proxy that has lost the servers still forwards calls.</summary>
+    private static Finding OnItsLastConfiguration(Finding disconnected) => disconnected with
+    {
+        Status = Outcome.Warning,
+        Message = $"{disconnected.Message} Calls use its last configuration, until its certificate expires.",
+    };
+
+    /// <summary>Whether it is refused despite a valid certificate, or the destination has had calls since its last report.</summary>
+    private bool IsRunning(TrafficSnapshot traffic)
+    {
+        if (facts.Refusals.OfService(call.Source).Any())
+            return true;
+
+        // A proxy that was killed has made calls for up to one interval after its last report.
+        var recently = facts.Now - RecentCalls;
+        var silentSince = facts.LastReportOf(call.Source) + (RecentCalls / 2);
+        var since = silentSince > recently ? silentSince.Value : recently;
+        var received = traffic.AllSeries.Where(series => series.Key.Inbound && series.Key.Source == call.Source);
+        return CallInterval.Read(received, (start, _) => start > since.ToUnixTimeMilliseconds()).Exists(interval => interval.Calls > 0);
+    }
+
+    private Finding StateOfProxies(TrafficSnapshot traffic)
     {
         var proxies = call.SourceProxies;
         List<Finding> problems =
         [
-            .. _proxies.Disconnected(proxies),
+            .. _proxies.Disconnected(proxies).Select(finding => IsRunning(traffic) ? OnItsLastConfiguration(finding) : finding),
             .. _proxies.OutOfSync(proxies),
             .. _proxies.Unusable(proxies, AffectsTheCall),
             .. _proxies.Expiring(proxies, TimeSpan.Zero),

@@ -18,7 +18,7 @@ internal sealed class ChangeEffects(
     StateView view, bool defaultAllow, string source, IReadOnlyList<string> services, bool isRefusedElsewhere)
 {
     /// <summary>What a wrong target, timeout, protocol or certificate causes.</summary>
-    private const FailureKinds Misdelivery = FailureKinds.Unrouted | FailureKinds.Error | FailureKinds.ClientError;
+    private const FailureKinds Misdelivery = FailureKinds.Unrouted | FailureKinds.Error | FailureKinds.OfTheApp;
 
     private readonly MeshPolicy _current = new(view, defaultAllow);
 
@@ -44,7 +44,7 @@ internal sealed class ChangeEffects(
             RateLimit => FailureKinds.RateLimited,
 
             // A peer's calls fail at its own proxies, or are cut off here.
-            ExportedServices => If(IsFromPeer, FailureKinds.Unrouted | FailureKinds.Error),
+            ExportedServices => If(IsFromPeer, FailureKinds.Unrouted | FailureKinds.Error | FailureKinds.AppError),
 
             // Of this mesh's routing, only the resolver's default subset applies to a peer.
             ServiceRouter or ServiceSplitter or AttachedRoute when IsFromPeer => FailureKinds.None,

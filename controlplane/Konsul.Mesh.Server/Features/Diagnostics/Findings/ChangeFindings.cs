@@ -1,4 +1,5 @@
 using Konsul.Mesh.Api.Authorization;
+using Konsul.Mesh.Model.ConfigEntries;
 using Konsul.Mesh.Server.Features.History;
 using Konsul.Mesh.Server.Features.Traffic;
 using Konsul.Mesh.State.History;
@@ -12,6 +13,7 @@ namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, TrafficSnapshot traffic, bool defaultAllow, bool isPrimary)
 {
     private const int MaxCandidates = 50;
+    private const int MinCleanCalls = 100;
     private const long MinuteMs = 60_000;
 
     /// <summary>Clients cause some 4xx responses at any time, so those must rise more.</summary>
@@ -68,6 +70,22 @@ internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, Traf
     private static double? Rate(List<FailureCounts> period, FailureKinds kinds) =>
         period.Sum(i => i.Calls) is > 0 and var calls ? (double)period.Sum(i => i.Count(kinds)) / calls : null;
 
+    /// <summary>
+    /// An app fails for reasons of its own, so its responses count against a revision only if they follow at once. A default that is no
+    /// route must also have changed them: declaring a protocol merely makes them visible.
+    /// </summary>
+    private static bool MayCauseResponses(Revision revision, List<FailureCounts> before, List<FailureCounts> after)
+    {
+        var followsAtOnce = after.Min(interval => interval.Start) - revision.Stamp.Time!.Value.ToUnixTimeMilliseconds() < 2 * MinuteMs;
+        var isDefault = revision.Kind is ServiceDefaults.KindWord or ProxyDefaults.KindWord or MeshConfig.KindWord;
+        return followsAtOnce && (!isDefault || before.Exists(interval => interval.HasRequests));
+    }
+
+    /// <summary>Whether a minute of calls has passed without such a failure. The present failures then have a later cause.</summary>
+    private static bool HasEndedBetween(List<FailureCounts> intervals, FailureKinds kinds) => intervals
+        .GroupBy(interval => interval.End / MinuteMs)
+        .Any(minute => minute.Sum(i => i.Calls) >= MinCleanCalls && minute.Sum(i => i.Count(kinds)) == 0);
+
     /// <summary>A user's text must not pass for advice, whose commands stand in backticks.</summary>
     private static string Quoted(string text) => $"\"{DisplayText.Of(text, 128).Replace('`', '\'').Replace('"', '\'')}\"";
 
@@ -84,15 +102,18 @@ internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, Traf
         // The interval of the change itself would dilute its effect, in favor of a harmless change just after it.
         after = after.FindAll(i => i.Start >= at) is [_, ..] whole ? whole : after;
         var (first, last) = (after.Min(i => i.End), before.Max(i => (long?)i.End) ?? 0);
+        var later = after.FindAll(i => i.End >= first + MinuteMs && i.End <= now - MinuteMs);
         (before, after) = (before.FindAll(i => i.End > last - MinuteMs), after.FindAll(i => i.End < first + MinuteMs));
         var possible = effects.Of(revision, hadCalls: before.Count > 0);
+        if (!MayCauseResponses(revision, before, after))
+            possible &= ~FailureKinds.OfTheApp;
         foreach (var (shown, minRise) in Metrics)
         {
             var kinds = shown & possible;
             var earlier = Rate(before, kinds) ?? 0;
             var size = Rate(after, kinds)!.Value - earlier;
             var goesOn = recent.Exists(i => i.Count(kinds) > i.Calls * minRise);
-            if (goesOn && size > Math.Max(minRise, Math.Min(earlier, 0.25)))
+            if (goesOn && !HasEndedBetween(later, kinds) && size > Math.Max(minRise, Math.Min(earlier, 0.25)))
                 yield return new(revision, size, Rate(before, shown), Rate(after, shown));
         }
     }

@@ -16,13 +16,19 @@ internal enum FailureKinds
     /// <summary>The caller's proxy had no route or no endpoint.</summary>
     Unrouted = 8,
 
-    /// <summary>Any other failure, such as a 5xx response or a timeout.</summary>
+    /// <summary>Any other failure that a proxy produces, such as a timeout.</summary>
     Error = 16,
 
     /// <summary>Any other 4xx response.</summary>
     ClientError = 32,
 
+    /// <summary>A 5xx response of the app, or its gRPC equivalent.</summary>
+    AppError = 64,
+
+    /// <summary>A change causes these only by sending a request to the wrong place, or by editing it.</summary>
+    OfTheApp = AppError | ClientError,
+
     /// <summary>What a service does to the calls that it does not admit.</summary>
     Refused = Denied | RateLimited | Unauthorized,
-    All = Refused | Unrouted | Error | ClientError,
+    All = Refused | Unrouted | Error | OfTheApp,
 }

@@ -20,6 +20,8 @@ internal sealed class MeshFacts(
     /// <summary>Each suggestion scans the catalog.</summary>
     private const int MaxSuggestions = 200;
 
+    private static readonly TimeSpan StartupTime = TimeSpan.FromSeconds(10);
+
     private static readonly string[] DescribingKinds =
     [
         ServiceDefaults.KindWord, ServiceRouter.KindWord, ServiceSplitter.KindWord, ServiceResolver.KindWord, RateLimit.KindWord,
@@ -43,6 +45,8 @@ internal sealed class MeshFacts(
     public ServiceAliases Aliases { get; } = new(view);
 
     public RefusalFindings Refusals => field ??= new(this);
+
+    public AvoidanceFindings Avoidance => field ??= new(this, reports.ProxiesThatAvoid());
 
     public DeploymentFindings Deployments => field ??= new(this, ReportOfRollout);
 
@@ -112,6 +116,14 @@ internal sealed class MeshFacts(
 
     /// <summary>When any proxy of the service last reported; null if the servers remember none.</summary>
     public DateTimeOffset? LastReportOf(string service) => reports.ProxiesOf(service).Max(proxy => (DateTimeOffset?)proxy.LastReport);
+
+    /// <summary>Whether it has only just registered itself, which a sidecar does before it connects.</summary>
+    public bool IsStarting(ServiceInstance proxy) =>
+        proxy.Proxy is { } sidecar
+        && view.Catalog.Check(proxy.Node, CatalogName.CheckId(proxy.Namespace, LivenessChecks.AppCheckPrefix, sidecar.DestinationServiceId))
+            is { } heartbeats
+        && heartbeats.Cause() != CheckCause.NoHeartbeat
+        && reports.TimeWithoutFirstReport(proxy.Node, proxy.Id) < StartupTime;
 
     public string Name(ServiceInstance instance) => sees.Instance(instance) ? $"{instance.Id} on {instance.Node}" : "an instance";
 

@@ -153,6 +153,8 @@ internal sealed class PathFindings(MeshFacts facts)
             EmptyReason.EmptySubset => $"Correct the subset's Filter ({target.Subset.Filter}), or start an instance that matches it.",
             EmptyReason.NoGateway => $"Link {service} in a terminating-gateway entry, and start that gateway.",
             EmptyReason.NoPort => $"Register {service} with a port and a weight above 0.",
+            _ when reason.EndsWith(UpstreamResolver.NoMeshGateway, StringComparison.Ordinal) =>
+                "Start `konsul-proxy gateway --kind mesh` there, or set the upstream's MeshGateway mode to none.",
             _ => $"Run `konsulctl datacenter list`, and `konsulctl check` against a server of {target.Datacenter}.",
         };
         var catalog = facts.View.Catalog;

@@ -21,7 +21,7 @@ internal sealed class ProxyFindings(MeshFacts facts)
 
     public IEnumerable<Finding> Disconnected(IReadOnlyList<ServiceInstance> proxies)
     {
-        var absent = proxies.Where(p => facts.StreamOf(p) is null).ToList();
+        var absent = proxies.Where(p => facts.StreamOf(p) is null && !facts.IsStarting(p)).ToList();
         if (absent.Count == 0)
             yield break;
         var refusal = facts.Refusals.OfService(MeshFacts.ServiceOf(absent[0])).FirstOrDefault();

@@ -167,5 +167,9 @@ public sealed class CheckTests(AclServer acl) : IClassFixture<AclServer>
         public IReadOnlyList<ReportingProxy> ProxiesOn(string node) => proxy.Node == node ? [proxy] : [];
 
         public IReadOnlyList<ReportingProxy> ProxiesOf(string service) => proxy.Service == service ? [proxy] : [];
+
+        public IReadOnlyList<ReportingProxy> ProxiesThatAvoid() => [];
+
+        public TimeSpan? TimeWithoutFirstReport(string node, string id) => null;
     }
 }
