@@ -17,6 +17,16 @@ internal static partial class ReferencePage
         Assert.True(expected == actual, $"docs/reference/{name} is out of date; run `make docs`.\n{missing}");
     }
 
+    /// <summary>For the part of a written page that stands between two markers.</summary>
+    public static void AssertPartIsCurrent(string name, string part)
+    {
+        const string Start = "<!-- Generated from the source by `make docs`. -->\n", End = "\n<!-- End of the generated part. -->";
+        var path = Path.Combine(Root, "docs", "reference", name);
+        var page = File.ReadAllText(path);
+        var expected = page.Split(Start)[0] + Start + part + End + page.Split(End)[1];
+        Assert.True(expected == GoldenFile.Expected(path, expected), $"docs/reference/{name} is out of date; run `make docs`.");
+    }
+
     public static string Table(string[] header, IEnumerable<string[]> rows) =>
         string.Join('\n', rows.Prepend([.. header.Select(_ => "---")]).Prepend(header).Select(Row));
 

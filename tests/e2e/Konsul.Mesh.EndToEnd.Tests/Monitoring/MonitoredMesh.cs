@@ -22,6 +22,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
         (FreePorts.Next(), FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
     private readonly (int Slow, int SlowRpc, int Absent) _failing = (FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
     private readonly HttpClient _client = new();
+    private readonly TcpClient _waiting = new();
     private readonly TemporaryFolder _issuer = new();
     private MeshHarness? _mesh;
     private int _round;
@@ -47,7 +48,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
         foreach (var entry in JsonNode.Parse(Entries())!.AsArray())
             await one.Server.PutAsync("/v1/config?revision-name=release-1", entry);
 
-        var (web, db) = (one.Keep(await FakeApp.StartAsync(StreamAsync)), one.Keep(TcpEcho.Start("hello\n", "bye\n")));
+        var (web, db) = (one.Keep(await FakeApp.StartAsync(StreamAsync)), one.Keep(TcpEcho.Start("hello\n", "bye\n", countAtEnd: true)));
         SidecarProcess[] proxies =
         [
             await one.AddSidecarAsync("api-v1", "api", one.Keep(await FakeApp.SayingAsync("v1")).Port, redis),
@@ -71,6 +72,9 @@ public sealed class MonitoredMesh : IAsyncLifetime
             "--mode=edge", $"--mqtt-broker=tcp://127.0.0.1:{FreePorts.Next()}",
         ]));
         await Eventually.HoldsAsync("every call has its expected result", ExerciseAsync);
+        await _waiting.ConnectAsync(IPAddress.Loopback, _ports.Db);
+        await TcpEcho.RoundTripAsync(_waiting, "hello\n");
+        await _waiting.GetStream().WriteAsync("never answered"u8.ToArray());
 
         (int, string)[] servers = [(one.Server.HttpPort, "dc1"), (two.Server.HttpPort, "dc2")];
         (int, string)[] sidecars = [.. proxies.Select(p => (p.Ports["admin"], "dc1")), (remote.Ports["admin"], "dc2")];
@@ -92,6 +96,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
     {
         _issuer.Dispose();
         _client.Dispose();
+        _waiting.Dispose();
         return _mesh?.DisposeAsync() ?? default;
     }
 
@@ -167,8 +172,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
         using var db = new TcpClient();
         await db.ConnectAsync(IPAddress.Loopback, _ports.Db);
         await db.GetStream().WriteAsync("ping\n"u8.ToArray());
-        using var reader = new StreamReader(db.GetStream());
-        var seen = $"{string.Join(' ', statuses)} {await reader.ReadLineAsync().WaitAsync(TimeSpan.FromSeconds(30))}";
+        var seen = $"{string.Join(' ', statuses)} {(await TcpEcho.EndAsync(db)).Split('\n')[0]}";
         return seen == "500 200 200 403 429 500 200 502 hello" ? null : seen;
     }
 

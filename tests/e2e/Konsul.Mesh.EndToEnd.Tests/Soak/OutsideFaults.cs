@@ -27,7 +27,9 @@ internal sealed class OutsideFaults(WatchedMesh mesh, ImpatientClient client, Ra
             Filter("firewall-resets", $"ip saddr {mesh.Hosts["web0"].Address} meta l4proto tcp reject with tcp reset", Firewall),
             Filter("firewall-apps", "tcp dport 8080 drop", "to its app|127.0.0.1:8080"),
             Stop("stopped-apps", WatchedMesh.Apps, SlowApp),
-            Stop("stopped-one-app", [WatchedMesh.Apps[1]], cause: null),
+            Stop("stopped-one-app", [WatchedMesh.Apps[1]], "avoids api.* on api1"),
+            Flag("failing-one-app", $"{WatchedMesh.Apps[1]}-fails", "avoids api.* on api1"),
+            Flag("slow-database", WatchedMesh.SlowDatabaseFile, "api => db became slow"),
             Stop("stopped-sidecars", Apis, "Not connected.*api|on api.*proxy has stopped"),
             Stop("stopped-caller", ["web0"], "Not connected.*web|on web0 .*proxy has stopped"),
             Stop("stopped-server", ["s2"], "s2: The server is unreachable"),
@@ -84,6 +86,10 @@ internal sealed class OutsideFaults(WatchedMesh mesh, ImpatientClient client, Ra
             return Task.CompletedTask;
         }
     }
+
+    /// <summary>A fault of an app that lasts while a file exists.</summary>
+    private Fault Flag(string name, string file, string cause) =>
+        Of(name, cause, () => mesh.RunAsync("s0", $"touch ~/{file}"), () => mesh.RunAsync("s0", $"rm ~/{file}"));
 
     private Fault Delete(string user) =>
         Of($"token-deleted-{user}", $"{user} .*token was deleted", () => mesh.DeleteTokenAsync(user), () => mesh.CreateTokenAsync(user));

@@ -19,6 +19,7 @@ public sealed class UnforeseenFaultTests(ITestOutputHelper output)
     private int _outages;
     private int _withCause;
     private int _named;
+    private int _namedFirst;
 
     [Fact]
     public async Task Soak_Unforeseen()
@@ -53,7 +54,7 @@ public sealed class UnforeseenFaultTests(ITestOutputHelper output)
         }
 
         output.WriteLine($"soak on unforeseen faults: {_rounds} rounds, calls kept failing in {_outages}; "
-            + $"the check named the true cause of {_named} of the {_withCause} faults that do harm");
+            + $"the check named the true cause of {_named} of the {_withCause} faults that do harm, and named it first for {_namedFirst}");
         _run.AssertNoViolation();
     }
 
@@ -97,6 +98,8 @@ public sealed class UnforeseenFaultTests(ITestOutputHelper output)
         var round = $"round {++_rounds} of {fault.Name}";
         var ((passes, findings), firing) = (await mesh.CheckAsync(), await alerts.FiringAsync());
         var isNamed = fault.Component is { } cause && findings.Exists(finding => Regex.IsMatch(finding, cause()));
+        var first = findings.Find(finding => Regex.IsMatch(finding, "^[a-z-]+ error ")) ?? findings.FirstOrDefault();
+        _namedFirst += isNamed && Regex.IsMatch(first!, fault.Component!()) ? 1 : 0;
         _outages += keepsFailing ? 1 : 0;
         _withCause += fault.Component is null ? 0 : 1;
         _named += isNamed ? 1 : 0;

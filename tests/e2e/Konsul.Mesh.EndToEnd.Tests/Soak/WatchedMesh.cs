@@ -5,13 +5,14 @@ using Konsul.Mesh.TestKit.Processes;
 
 namespace Konsul.Mesh.EndToEnd.Tests.Soak;
 
-/// <summary>A <see cref="Deployments.Deployment"/> with a node agent, apps that can be overloaded and tokens to change.</summary>
+/// <summary>A <see cref="Deployments.Deployment"/> with a node agent, a database, and apps and tokens to break.</summary>
 internal sealed class WatchedMesh(Deployment deployment) : IAsyncDisposable
 {
     public const string Agent = "agent";
     public const string AgentUnit = "agent-api0";
     public const string AgentAddress = "0.0.0.0:8500";
     public const string OverloadFile = "overloaded";
+    public const string SlowDatabaseFile = "slow-database";
 
     public static readonly string[] Apps = ["app-api0", "app-api1"];
 
@@ -27,20 +28,25 @@ internal sealed class WatchedMesh(Deployment deployment) : IAsyncDisposable
             Hosts.Start(host, Deployment.Servers.Contains(unit) ? $"{command} --backup-dir ~/backups --backup-interval 5s" : command, unit);
         await deployment.StartServersAsync("raft");
         await CallAsync(HttpMethod.Put, "/v1/config", new { Kind = "service-defaults", Name = "api", Protocol = "http" });
-        await Task.WhenAll(((string[])["web", "api", Agent]).Select(CreateTokenAsync));
+        await Task.WhenAll(((string[])["web", "api", "db", Agent]).Select(CreateTokenAsync));
 
         var source = Path.Combine(Programs.Root, "tests/e2e/Konsul.Mesh.EndToEnd.Tests/Soak/one_worker_app.py");
         File.Copy(source, Hosts.PathOf("app.py"));
         foreach (var app in Apps)
-            deployment.Start(app, Deployment.HostOf(app), $"python3 ~/app.py ~/{OverloadFile}");
+            deployment.Start(app, Deployment.HostOf(app), $"python3 ~/app.py ~/{OverloadFile} ~/{app}-fails ~/{SlowDatabaseFile}");
         Hosts.StartApp("web0", "proxy_buffering off; proxy_pass http://127.0.0.1:9001");
         foreach (var host in Deployment.Workloads)
         {
             var service = host[..^1];
             deployment.Start(host, host, $"konsul-proxy sidecar --service {service} --service-port 8080 --protocol http "
                 + $"{OptionsOf(service)} --admin-addr 0.0.0.0:9090 --drain-timeout 3s "
-                + $"--cache-dir ~/cache-{host} {(service == "web" ? "--upstream api:9001" : "")}");
+                + $"--cache-dir ~/cache-{host} {(service == "web" ? "--upstream api:9001" : "--upstream db:9002")}");
         }
+
+        await deployment.SetIntentionAsync("api", "db", "allow");
+        deployment.Start("database-api0", "api0", $"python3 ~/app.py - - ~/{SlowDatabaseFile} database");
+        deployment.Start("db-api0", "api0", $"konsul-proxy sidecar --service db --service-port 5432 {OptionsOf("db")} "
+            + "--admin-addr 127.0.0.1:0 --agent-addr 127.0.0.1:0 --outbound-addr 127.0.0.1:0");
 
         deployment.Start(
             AgentUnit, "api0", $"konsul-proxy agent --node vm --agent-addr {AgentAddress} --cache-dir ~/cache-{Agent} {OptionsOf(Agent)}");

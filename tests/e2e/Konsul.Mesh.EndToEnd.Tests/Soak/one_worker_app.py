@@ -1,12 +1,33 @@
-"""An app with one worker, long polls and event streams. It takes 25 ms for a call while the file argv[1] exists."""
+"""An app with one worker, long polls and event streams, and its database.
 
+It takes 25 ms for a call while the file argv[1] exists, and fails while argv[2] does. A query takes 0.5 s while argv[3] exists.
+"""
+
+import contextlib
 import os
+import socket
+import socketserver
 import sys
 import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 WORKER = threading.Lock()
+
+
+def query():
+    """Goes through the sidecar. The app can do without the result."""
+    with contextlib.suppress(OSError), socket.create_connection(("127.0.0.1", 9002), timeout=1) as database:
+        database.sendall(b"\0")
+        database.recv(1)
+
+
+class Database(socketserver.BaseRequestHandler):
+    def handle(self):
+        with contextlib.suppress(OSError):
+            request = self.request.recv(1)
+            time.sleep(0.5 if os.path.exists(sys.argv[3]) else 0)
+            self.request.sendall(request)
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -21,7 +42,9 @@ class Handler(BaseHTTPRequestHandler):
         elif os.path.exists(sys.argv[1]):
             with WORKER:
                 time.sleep(0.025 if os.path.exists(sys.argv[1]) else 0)
-        self.send_response(200)
+        else:
+            query()
+        self.send_response(500 if os.path.exists(sys.argv[2]) else 200)
         self.send_header("Content-Length", "3")
         self.end_headers()
         self.wfile.write(b"api")
@@ -46,4 +69,7 @@ class Server(ThreadingHTTPServer):
         """Clients that leave are expected."""
 
 
-Server(("127.0.0.1", 8080), Handler).serve_forever()
+if sys.argv[4:] == ["database"]:
+    Server(("127.0.0.1", 5432), Database).serve_forever()
+else:
+    Server(("127.0.0.1", 8080), Handler).serve_forever()

@@ -1,8 +1,13 @@
+using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using Konsul.Mesh.Model.Catalog;
 using Konsul.Mesh.Model.Intentions;
+using Konsul.Mesh.Model.Traffic;
+using Konsul.Mesh.Proxy.Core.Configuration;
 using Konsul.Mesh.TestKit;
 using Konsul.Mesh.TestKit.Apps;
+using Microsoft.AspNetCore.Http;
 
 namespace Konsul.Mesh.Proxy.Core.Tests.AccessLogs;
 
@@ -48,6 +53,72 @@ public sealed class MetricsTests
             await ShowsAsync(sidecar, "konsul_mesh_tcp_received_bytes_total", " 5");
             await ShowsAsync(sidecar, "konsul_mesh_tcp_sent_bytes_total", " 5");
             await ShowsAsync(sidecar, "konsul_mesh_tcp_connections_closed_total", "response_flags=\"-\"", " 1");
+        }
+    }
+
+    [Theory]
+    [InlineData(Lane.Fast, true)]
+    [InlineData(Lane.Fast, false)]
+    [InlineData(Lane.Pipeline, true)]
+    public async Task Stream_WhileItIsOpen_HasItsBytesCounted_AndOnlyOnce(Lane lane, bool reportsTraffic)
+    {
+        var end = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var app = await FakeApp.StartAsync(async http =>
+        {
+            await http.Response.WriteAsync("first");
+            await end.Task;
+            await http.Response.WriteAsync("end");
+        });
+        var options = Sidecar.LongTimeouts with { FastestLane = lane, ReportTraffic = reportsTraffic };
+        await using var api = await Sidecar.ForAppAsync(_certs, "api", app.Port);
+        await using var web = await Sidecar.StartAsync(_certs, "web", options: options);
+        using var client = Sidecar.Client(await web.AddUpstreamAsync("api", ServiceProtocol.Http, ("a", api.InboundPort)));
+        using var response = await client.GetAsync("/", HttpCompletionOption.ResponseHeadersRead);
+
+        await Eventually.HoldsAsync("the first bytes are counted", () =>
+        {
+            if (reportsTraffic)
+                web.Engine.CollectTraffic();
+            var lines = web.MetricLines("konsul_mesh_http_sent_bytes_total");
+            return Task.FromResult(lines.Exists(line => line.EndsWith(" 5", StringComparison.Ordinal)));
+        });
+        end.SetResult();
+        await response.Content.ReadAsStringAsync();
+        await web.EndedAsync(1);
+        await ShowsAsync(web, "konsul_mesh_http_sent_bytes_total", " 8");
+    }
+
+    [Fact]
+    public async Task TcpTurn_LastsFromTheClientsLastBytes_ToTheServersNextOnes()
+    {
+        var time = new ManualTimeProvider();
+        using var database = new TcpListener(IPAddress.Loopback, 0);
+        database.Start();
+        await using var db = await Sidecar.ForAppAsync(_certs, "db", ((IPEndPoint)database.LocalEndpoint).Port, ServiceProtocol.Tcp);
+        var options = Sidecar.LongTimeouts with { ReportTraffic = true };
+        await using var web = await Sidecar.StartAsync(_certs, "web", options: options, time: time);
+        using var client = new TcpClient("127.0.0.1", await web.AddUpstreamAsync("db", ServiceProtocol.Tcp, ("a", db.InboundPort)));
+        using var server = await database.AcceptTcpClientAsync();
+
+        await SendAsync(server, client, "greeting", thenSeconds: 1);
+        await SendAsync(client, server, "select", thenSeconds: 1);
+        await SendAsync(client, server, " 1;", thenSeconds: 2);
+        await ShowsAsync(web, "konsul_mesh_tcp_oldest_wait_seconds", "destination_service=\"db\"", " 2");
+        var waiting = Assert.Single(web.Engine.CollectTraffic().Edges).Value;
+        await SendAsync(server, client, "one row", thenSeconds: 1);
+        await SendAsync(server, client, "a notification", thenSeconds: 1);
+        var answered = Assert.Single(web.Engine.CollectTraffic().Edges).Value;
+
+        Assert.Equal((0, 1, 2), (waiting.Turns.Sum(), waiting.Waiting, waiting.OldestWait.TotalSeconds));
+        Assert.Equal((1, 1, 0), (answered.Turns.Sum(), answered.Turns[TurnBuckets.IndexOf(2)], answered.Waiting));
+        await ShowsAsync(web, "konsul_mesh_tcp_turn_duration_seconds_sum", " 2");
+        Assert.Empty(web.MetricLines("konsul_mesh_tcp_oldest_wait_seconds{"));
+
+        async Task SendAsync(TcpClient from, TcpClient to, string text, int thenSeconds)
+        {
+            await from.GetStream().WriteAsync(Encoding.ASCII.GetBytes(text));
+            Assert.Equal(text, await TcpEcho.ReadAsync(to, text.Length));
+            time.Advance(TimeSpan.FromSeconds(thenSeconds));
         }
     }
 

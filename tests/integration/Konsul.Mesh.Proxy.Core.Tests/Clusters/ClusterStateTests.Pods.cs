@@ -33,7 +33,7 @@ public sealed partial class ClusterStateTests
     public void Pick_WhenHintedEndpointsFailOrHintsAreRemoved_UsesTheOthers()
     {
         var cluster = WithPods(Cluster(), new() { ForZones = "a" }, new() { ForZones = "b" });
-        cluster.Model.Loads[0].ConnectFailed(_time.GetTimestamp(), 1);
+        cluster.Model.Loads[0].Health.OnConnectFailed(_time.GetTimestamp(), 1);
         Assert.Equal("n1", Used(cluster));
 
         cluster = WithPods(Cluster(), new() { ForZones = "a" }, new() { ForZones = "b" });
@@ -71,7 +71,7 @@ public sealed partial class ClusterStateTests
         Assert.NotSame(first, cluster.Pick(null, [first.Load]));
         Assert.Equal([first], Spaced(59));
 
-        first.Load.ConnectFailed(_time.GetTimestamp(), 1);
+        first.Health.OnConnectFailed(_time.GetTimestamp(), 1);
         var second = cluster.Pick(null, [first.Load]);
         Assert.Equal([second], Spaced(59));
         Assert.True(Spaced(60).Count > 1);

@@ -150,7 +150,7 @@ public sealed partial class ClusterStateTests : IDisposable
     {
         var (cluster, other) = (Cluster(1), Cluster(1));
         var own = cluster.Model.Endpoints[0];
-        own.Load.ConnectFailed(_time.GetTimestamp(), 1);
+        own.Health.OnConnectFailed(_time.GetTimestamp(), 1);
         Assert.Same(own, cluster.Pick(null, []));
 
         cluster.Failover = [other];
@@ -231,7 +231,7 @@ public sealed partial class ClusterStateTests : IDisposable
     {
         var (cluster, other) = (Cluster(), Cluster(1));
         cluster.Failover = [other];
-        other.Model.Loads[0].ConnectFailed(_time.GetTimestamp(), 1);
+        other.Model.Loads[0].Health.OnConnectFailed(_time.GetTimestamp(), 1);
 
         Assert.Same(other.Model.Endpoints[0], cluster.Pick(null, []));
     }
@@ -244,7 +244,7 @@ public sealed partial class ClusterStateTests : IDisposable
         Observe(ejected, Outcome.Failure, 5);
         Assert.Null(cluster.Pick(null, [dead]));
 
-        dead.ConnectFailed(_time.GetTimestamp(), 1);
+        dead.Health.OnConnectFailed(_time.GetTimestamp(), 1);
         Assert.Same(ejected, cluster.Pick(null, [dead]));
     }
 
@@ -322,6 +322,26 @@ public sealed partial class ClusterStateTests : IDisposable
         }
     }
 
+    [Fact]
+    public void Endpoint_ThatIgnoresItsCalls_IsReportedBetweenItsProbes_OnlyWhileAnotherAnswers()
+    {
+        var cluster = Cluster(2);
+        var (deadlocked, healthy) = (cluster.Model.Endpoints[0], cluster.Model.Endpoints[1]);
+        Abandon(deadlocked, times: 6);
+        Assert.Empty(Avoided());
+
+        healthy.Load.Begin(_time.GetTimestamp());
+        healthy.Load.RecordResponse(latency: 1, _time.GetTimestamp());
+        healthy.Load.End();
+        _time.Advance(TimeSpan.FromSeconds(70));
+        Assert.Equal([(deadlocked.Endpoint.Id, "unresponsive")], Avoided());
+
+        deadlocked.Health.OnResponse(_time.GetTimestamp());
+        Assert.Empty(Avoided());
+
+        List<(string, string)> Avoided() => [.. AvoidedEndpoint.In(cluster.Model, _time.GetTimestamp()).Select(e => (e.Id, e.Reason))];
+    }
+
     private static List<EndpointState?> Picks(ClusterState cluster, int count = 100) => [.. Enumerable.Range(0, count).Select(_ => cluster.Pick(null, []))];
 
     private static List<EndpointState> HashedPicks(ClusterState cluster) =>
@@ -333,7 +353,7 @@ public sealed partial class ClusterStateTests : IDisposable
         {
             endpoint.Load.Begin(_time.GetTimestamp());
             _time.Advance(TimeSpan.FromSeconds(1));
-            endpoint.Load.RecordCancellation(_time.GetTimestamp());
+            endpoint.Health.Responses.OnCanceled(_time.GetTimestamp());
             endpoint.Load.End();
         }
     }
