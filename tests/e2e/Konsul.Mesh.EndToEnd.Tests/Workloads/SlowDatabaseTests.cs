@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text.RegularExpressions;
 using Konsul.Mesh.TestKit;
+using Konsul.Mesh.TestKit.Apps;
 using Konsul.Mesh.TestKit.Processes;
 using Microsoft.AspNetCore.Http;
 

@@ -14,8 +14,11 @@ internal sealed record Slowdown(double Now, double Usual, long SinceMs, bool IsO
 {
     private const double Factor = 3;
 
-    /// <summary>The steps that must be slow, and those that a baseline needs. One pause may straddle two.</summary>
+    /// <summary>The steps that must be slow. One pause may straddle two.</summary>
     private const int MinSteps = 3;
+
+    /// <summary>Three reports, with room for their jitter.</summary>
+    private const long MinBaselineMs = 14_000;
 
     /// <param name="leastRise">Less than this is no slowdown.</param>
     /// <param name="now">In Unix milliseconds.</param>
@@ -37,11 +40,11 @@ internal sealed record Slowdown(double Now, double Usual, long SinceMs, bool IsO
         Slowdown? Among(Func<LatencyStep, double?> measure, bool isOfMostCalls)
         {
             var measured = steps.FindAll(step => measure(step) is not null).ConvertAll(step => (step.Start, Value: measure(step)!.Value));
-            if (measure(newest) is null || measured.Count < 2 * MinSteps)
+            if (measure(newest) is null || measured.Count <= MinSteps)
                 return null;
             var current = measured[^MinSteps..].Min(step => step.Value);
             var onset = measured.FindLastIndex(step => step.Value < current / Factor) + 1;
-            if (onset < MinSteps)
+            if (measured[onset].Start - measured[0].Start < MinBaselineMs)
                 return null;
             var usual = measured[..onset].Select(step => step.Value).Order().ElementAt(onset / 2);
             var isSlow = current >= Factor * usual && current - usual >= leastRise;

@@ -39,10 +39,10 @@ public sealed class SlowCallTests : GuardedServer
     [Fact]
     public async Task LongIncident_DoesNotBecomeTheBaseline()
     {
-        await PassAsync(60, Quick);
+        await PassAsync(240, Quick);
         await PassAsync(900, Incidents["every query"]);
 
-        Assert.Matches("^warning reviews => db became slow 1[45]m", await ExplainAsync("reviews", "db"));
+        Assert.Matches("^warning reviews => db became slow 1[3-6]m", await ExplainAsync("reviews", "db"));
     }
 
     [Fact]
