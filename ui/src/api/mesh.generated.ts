@@ -718,6 +718,8 @@ export interface components {
             Connections: number;
             /** @description This counts the TCP connections that are still open. It is null in those rows of a breakdown that cannot know it. */
             OpenConnections: number | null;
+            /** @description This is the latency of the TCP connections. It is left out if they had no turn and no client is waiting. */
+            Turns?: components["schemas"]["TurnStats"];
             /**
              * Format: int64
              * @description This counts the bytes that the callers sent.
@@ -1689,6 +1691,30 @@ export interface components {
             /** @description The oldest point comes first. */
             Points: components["schemas"]["SeriesPoint"][];
         };
+        /** @description The latency of TCP connections. A turn is the time from a client's last bytes to the server's next ones. */
+        TurnStats: {
+            /**
+             * Format: int64
+             * @description This counts the turns that have ended.
+             */
+            Count: number;
+            /** @description Half of the turns took at most this many milliseconds. It is null if none has ended. */
+            P50Ms: number | null;
+            /** @description 95% of the turns took at most this many milliseconds. It is null if none has ended. */
+            P95Ms: number | null;
+            /** @description 99% of the turns took at most this many milliseconds. It is null if none has ended. */
+            P99Ms: number | null;
+            /**
+             * Format: int64
+             * @description This counts the connections whose client is waiting for the server.
+             */
+            Waiting: number;
+            /**
+             * Format: int64
+             * @description This is the longest of those waits, in milliseconds.
+             */
+            OldestWaitMs: number;
+        };
         /** @description A config entry that a rollout changes. */
         WatchedEntry: {
             /** @description The kind of the config entry, such as `service-router`. */
@@ -1779,6 +1805,7 @@ export type TapEnd = components['schemas']['TapEnd'];
 export type TappedRequest = components['schemas']['TappedRequest'];
 export type TrafficBreakdown = components['schemas']['TrafficBreakdown'];
 export type TrafficSeries = components['schemas']['TrafficSeries'];
+export type TurnStats = components['schemas']['TurnStats'];
 export type WatchedEntry = components['schemas']['WatchedEntry'];
 export type ErrorCode = components['schemas']['ErrorCode'];
 export type ResponseError = components['responses']['Error'];

@@ -114,7 +114,7 @@ internal sealed class DiagnosticsEndpoints(
         calls = slow.WithCause(calls, source, reached);
         var blame = VersionBlame.Find(facts, lastHour, source, reached);
         var explained = blame?.Explain(calls) ?? calls;
-        if (blame is { ExplainsAll: true })
+        if (blame is { ExplainsAll: true } || slow.HasSlowDependency(source, reached))
             return explained;
 
         var changes = new ChangeFindings(facts, access, lastHour, security.AllowsCallsByDefault, links.PrimaryName is null);

@@ -63,8 +63,10 @@ public sealed class MonitoredMesh : IAsyncLifetime
         await one.AddSidecarAsync("slow", "slow", one.Keep(await FakeApp.StartAsync(HangAsync)).Port);
         await one.AddSidecarAsync("slow-rpc", "slow-rpc", one.Keep(await FakeApp.StartAsync(HangAsync, HttpProtocols.Http2)).Port);
 
-        // The port of this upstream is in use, so the proxy rejects the listener.
-        var remote = await two.AddSidecarAsync("db", "db", db.Port, "--upstream", $"web:{web.Port}");
+        // The port of this upstream is in use, so the proxy rejects the listener and is not ready. It still serves its callers.
+        string[] ofDb =
+            ["--service", "db", "--service-port", $"{db.Port}", "--outbound-addr", "127.0.0.1:0", "--upstream", $"web:{web.Port}"];
+        var remote = two.Keep(await SidecarProcess.StartAsync("sidecar-db", two.Folder, two.Server.GrpcAddress, ofDb));
         one.Keep(ProgramProcess.Start("agent", Programs.Proxy,
         [
             "agent", $"--server={one.Server.GrpcAddress}", "--node=agent", $"--cache-dir={Path.Combine(one.Folder, "agent")}",

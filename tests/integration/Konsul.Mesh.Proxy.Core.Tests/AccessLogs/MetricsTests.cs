@@ -91,14 +91,14 @@ public sealed class MetricsTests
     [Fact]
     public async Task TcpTurn_LastsFromTheClientsLastBytes_ToTheServersNextOnes()
     {
-        var time = new ManualTimeProvider();
+        var time = new ManualTimeProvider(DateTimeOffset.UtcNow);
         using var database = new TcpListener(IPAddress.Loopback, 0);
         database.Start();
         await using var db = await Sidecar.ForAppAsync(_certs, "db", ((IPEndPoint)database.LocalEndpoint).Port, ServiceProtocol.Tcp);
         var options = Sidecar.LongTimeouts with { ReportTraffic = true };
         await using var web = await Sidecar.StartAsync(_certs, "web", options: options, time: time);
         using var client = new TcpClient("127.0.0.1", await web.AddUpstreamAsync("db", ServiceProtocol.Tcp, ("a", db.InboundPort)));
-        using var server = await database.AcceptTcpClientAsync();
+        using var server = await database.AcceptTcpClientAsync().WaitAsync(Eventually.DefaultTimeout);
 
         await SendAsync(server, client, "greeting", thenSeconds: 1);
         await SendAsync(client, server, "select", thenSeconds: 1);

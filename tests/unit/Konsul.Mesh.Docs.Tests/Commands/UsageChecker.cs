@@ -65,7 +65,7 @@ internal sealed partial class UsageChecker : IDisposable
         var configuration = (command.Program, command.Words) switch
         {
             (_, ["sidecar", ..]) => "sidecar_for: web",
-            (_, ["gateway", ..]) => "kind: mesh",
+            (_, ["gateway", ..]) => "{kind: mesh, service: border}",
             ("konsul-server", _) => $"data_dir: {_folder.FullName}",
             _ => "",
         };

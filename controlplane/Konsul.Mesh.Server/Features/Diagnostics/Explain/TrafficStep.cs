@@ -21,6 +21,8 @@ internal sealed class TrafficStep(ResolvedCall call, RoutedCall routed)
 
         var calls = observed.All;
         var total = calls.Requests + calls.Connections;
+        if (total == 0 && calls.Turns?.ToTurnStats() is { Count: > 0 } turns)
+            return Finding.Ok($"In the last minute the open connections took {turns.Count} turns.");
         if (total == 0)
             return Finding.Skipped("No call ended in the last minute.");
 

@@ -71,14 +71,16 @@ internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, Traf
         period.Sum(i => i.Calls) is > 0 and var calls ? (double)period.Sum(i => i.Count(kinds)) / calls : null;
 
     /// <summary>
-    /// An app fails for reasons of its own, so its responses count against a revision only if they follow at once. A default that is no
-    /// route must also have changed them: declaring a protocol merely makes them visible.
+    /// An app fails for reasons of its own, so its responses count against a revision only if they follow at once. A default routes
+    /// nothing, so it causes no 5xx of the app. It can change a 4xx, but declaring a protocol merely makes one visible.
     /// </summary>
-    private static bool MayCauseResponses(Revision revision, List<FailureCounts> before, List<FailureCounts> after)
+    private static FailureKinds ResponsesNotCausedBy(Revision revision, List<FailureCounts> before, List<FailureCounts> after)
     {
         var followsAtOnce = after.Min(interval => interval.Start) - revision.Stamp.Time!.Value.ToUnixTimeMilliseconds() < 2 * MinuteMs;
         var isDefault = revision.Kind is ServiceDefaults.KindWord or ProxyDefaults.KindWord or MeshConfig.KindWord;
-        return followsAtOnce && (!isDefault || before.Exists(interval => interval.HasRequests));
+        if (!followsAtOnce || (isDefault && !before.Exists(interval => interval.HasRequests)))
+            return FailureKinds.OfTheApp;
+        return isDefault ? FailureKinds.AppError : FailureKinds.None;
     }
 
     /// <summary>Whether a minute of calls has passed without such a failure. The present failures then have a later cause.</summary>
@@ -105,8 +107,7 @@ internal sealed class ChangeFindings(MeshFacts facts, RequestAccess access, Traf
         var later = after.FindAll(i => i.End >= first + MinuteMs && i.End <= now - MinuteMs);
         (before, after) = (before.FindAll(i => i.End > last - MinuteMs), after.FindAll(i => i.End < first + MinuteMs));
         var possible = effects.Of(revision, hadCalls: before.Count > 0);
-        if (!MayCauseResponses(revision, before, after))
-            possible &= ~FailureKinds.OfTheApp;
+        possible &= ~ResponsesNotCausedBy(revision, before, after);
         foreach (var (shown, minRise) in Metrics)
         {
             var kinds = shown & possible;

@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 
 /// <summary>How long the calls of an edge took in one step of time, in seconds. On a TCP edge, a call is a turn.</summary>
 /// <param name="Start">In Unix milliseconds, as is <paramref name="End"/>.</param>
-/// <param name="Median">Of the calls that ended; null if none did.</param>
+/// <param name="Median">Of the calls that ended or became overdue; null if none did.</param>
 /// <param name="Dominant">
 /// The median weighted by duration: half of all waiting was for calls that took at least this long. It follows one slow query among many
 /// quick ones, and includes the calls that have not ended.
@@ -17,7 +17,10 @@ internal sealed record LatencyStep(long Start, long End, double? Median, double 
     public const long LengthMs = 5_000;
 
     /// <summary>The age at which a proxy counts a request that has no response.</summary>
-    private const double OverdueSeconds = 5;
+    public const double OverdueSeconds = 5;
+
+    /// <summary>The last bucket of requests begins here. A longer wait counts as this, so that it does not keep becoming slower.</summary>
+    private const double LongestSeconds = 10;
 
     /// <summary>Whether requests have had no response for long. Nothing more is reported of them until they end.</summary>
     public bool HasOverdueRequests { get; private init; }
@@ -45,18 +48,16 @@ internal sealed record LatencyStep(long Start, long End, double? Median, double 
 
     private static LatencyStep? Of(long start, long end, TrafficStats stats)
     {
-        var ended = Durations(stats).Where(calls => calls.Count > 0).OrderBy(calls => calls.Seconds).ToList();
-        var waiting = ended.ConvertAll(calls => (calls.Seconds, Weight: calls.Seconds * calls.Count));
+        var overdue = stats.Turns is null ? Math.Min(stats.CountOf(RequestOutcome.Overdue), stats.CountOf(RequestOutcome.Unanswered)) : 0;
+        var counted = Durations(stats).Append((Seconds: OverdueSeconds, Count: overdue)).Where(calls => calls.Count > 0).ToList();
+        var waiting = counted.ConvertAll(calls => (calls.Seconds, Weight: calls.Seconds * calls.Count));
         var length = (end - start) / 1000d;
         var oldestWait = (stats.Turns?.OldestWaitMs ?? 0) / 1000;
         if (oldestWait > 0)
-            waiting.Add((oldestWait, Math.Min(oldestWait, length)));
-        var overdue = stats.Turns is null ? Math.Min(stats.CountOf(RequestOutcome.Overdue), stats.CountOf(RequestOutcome.Unanswered)) : 0;
-        if (overdue > 0)
-            waiting.Add((OverdueSeconds, overdue * OverdueSeconds));
+            waiting.Add((Math.Min(oldestWait, LongestSeconds), Math.Min(oldestWait, length)));
 
         return WeightedMedian(waiting) is { } dominant
-            ? new(start, end, WeightedMedian(ended), dominant, waiting.Sum(calls => calls.Weight) / length, oldestWait)
+            ? new(start, end, WeightedMedian(counted), dominant, waiting.Sum(calls => calls.Weight) / length, oldestWait)
             {
                 HasOverdueRequests = overdue > stats.CountOf(RequestOutcome.Late),
             }

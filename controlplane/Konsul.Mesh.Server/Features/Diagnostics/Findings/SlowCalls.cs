@@ -7,7 +7,8 @@ namespace Konsul.Mesh.Server.Features.Diagnostics.Findings;
 /// <summary>Follows calls that have become slow down to the deepest edge that has. Both check and explain report that edge.</summary>
 /// <remarks>
 /// A TCP client that waits may be idle on purpose, as in BLPOP or as a replica, and its bytes cannot tell. So a TCP edge counts only if
-/// requests above it have become slow too.
+/// requests above it have become slow too. Requests that wait may be long polls in the same way, so without a TCP edge below them they
+/// count only if most have become slow and still get their response.
 /// </remarks>
 /// <param name="seriesOf">At least the series that have a service at either end.</param>
 internal sealed class SlowCalls(MeshFacts facts, Func<string, IEnumerable<TrafficSnapshot.Series>> seriesOf)
@@ -21,6 +22,9 @@ internal sealed class SlowCalls(MeshFacts facts, Func<string, IEnumerable<Traffi
     /// <summary>Quick calls explain a slow request only if they take this share of its time.</summary>
     private const double ExplainingShare = 0.3;
 
+    /// <summary>A request is counted as overdue up to two reports after it began.</summary>
+    private const long MaxLeadMs = 10_000;
+
     private const int MaxDepth = 10;
 
     private readonly Dictionary<string, List<SlowEdge>> _below = [];
@@ -30,9 +34,14 @@ internal sealed class SlowCalls(MeshFacts facts, Func<string, IEnumerable<Traffi
         from service in services
         from top in RequestsTo(service)
         let path = Descend(top)
-        where path.Count > 1 && path.Exists(edge => includes(edge.Source, edge.Destination))
+        where path.Count > 1 && IsConclusive(path) && path.Exists(edge => includes(edge.Source, edge.Destination))
         group path by path[^1].Name into paths
         select Describe(paths.MaxBy(path => path.Count)!).About(paths.Key);
+
+    /// <summary>Whether something below the calls from a source to some services has made them slow.</summary>
+    public bool HasSlowDependency(string source, IReadOnlyList<string> destinations) =>
+        From(source).Where(edge => destinations.Contains(edge.Destination) && !edge.IsTcp && edge.IsNoticeable)
+            .Select(Descend).Any(path => path.Count > 1 && IsConclusive(path));
 
     /// <summary>Adds their latency to a finding about the calls from a source to some services.</summary>
     public Finding WithCause(Finding calls, string source, IReadOnlyList<string> destinations)
@@ -48,6 +57,8 @@ internal sealed class SlowCalls(MeshFacts facts, Func<string, IEnumerable<Traffi
         }
 
         var cause = Describe(path);
+        if (!IsConclusive(path))
+            return calls with { Details = [.. calls.Details, $"{cause.Message} That may be long polls, or a route that is always slow."] };
         if (calls.Status < Outcome.Warning)
             return cause with { Details = [.. cause.Details, calls.Message, .. calls.Details] };
 
@@ -55,6 +66,19 @@ internal sealed class SlowCalls(MeshFacts facts, Func<string, IEnumerable<Traffi
         return slow.Contains(path[^1])
             ? calls
             : calls with { Details = [.. calls.Details, $"Cause: {cause.Message}", .. cause.Details], Fix = cause.Fix };
+    }
+
+    private static bool IsConclusive(List<SlowEdge> path) =>
+        path[^1] is { IsTcp: true } or { Slowdown: { IsOfMostCalls: true, Now: < LatencyStep.OverdueSeconds } };
+
+    /// <summary>Calls of a second or more slow their requests down at once. If they began long before, they belong to others.</summary>
+    private bool MayExplain(SlowEdge below, SlowEdge above)
+    {
+        var age = facts.Now.ToUnixTimeMilliseconds() - above.Slowdown.SinceMs;
+        var lead = above.Slowdown.SinceMs - below.Slowdown.SinceMs;
+        if (below.Slowdown.Now >= 1 && lead > MaxLeadMs + EdgeSeries.StepMs(age))
+            return false;
+        return below.IsNoticeable || below.Slowdown.Newest.Busy >= ExplainingShare * above.Slowdown.Newest.Busy;
     }
 
     private static string Duration(double seconds) => seconds switch
@@ -70,9 +94,9 @@ internal sealed class SlowCalls(MeshFacts facts, Func<string, IEnumerable<Traffi
         var usual = $"against {Duration(slowdown.Usual)} before";
         return slowdown switch
         {
+            { Now: >= LatencyStep.OverdueSeconds } when !edge.IsTcp => $"requests wait for over 5s, {usual}",
             { IsOfMostCalls: true } => $"most {calls} take about {Duration(slowdown.Now)}, {usual}",
-            _ when slowdown.Now == slowdown.Newest.OldestWait => $"a client has been waiting for {Duration(slowdown.Now)}, {usual}",
-            { Newest.HasOverdueRequests: true } => $"requests have had no response for over 5s, {usual}",
+            { Newest.OldestWait: >= LatencyStep.OverdueSeconds and var wait } => $"a client has been waiting for {Duration(wait)}, {usual}",
             _ => $"its slow {calls} take about {Duration(slowdown.Now)}, {usual}",
         };
     }
@@ -114,7 +138,7 @@ internal sealed class SlowCalls(MeshFacts facts, Func<string, IEnumerable<Traffi
         {
             var next = facts.Aliases.IdentitiesOf(last.Destination).SelectMany(From)
                 .Where(edge => !path.Exists(above => above.Name == edge.Name))
-                .Where(edge => edge.IsNoticeable || edge.Slowdown.Newest.Busy >= ExplainingShare * last.Slowdown.Newest.Busy)
+                .Where(edge => MayExplain(edge, last))
                 .MaxBy(edge => edge.Slowdown.Newest.Busy);
             if (next is null)
                 break;

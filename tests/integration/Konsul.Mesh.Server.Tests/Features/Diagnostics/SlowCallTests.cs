@@ -32,8 +32,37 @@ public sealed class SlowCallTests : GuardedServer
 
         Assert.Matches($"^warning [^:]*: {expected}[^>]*$", await CheckAsync());
         Assert.Matches($"^warning {expected}.* web => api waits for it", await ExplainAsync("web", "api"));
-        await PassAsync(5, Quick);
+        await PassAsync(10, Quick);
         Assert.Equal("ok", await CheckAsync());
+    }
+
+    [Fact]
+    public async Task RareSlowQuery_ThatMissesAReport_KeepsItsWarning()
+    {
+        EdgeReport[] withOne = [.. WithLongCalls(bucket: 15), Turns("db", 0.001, slowOnes: 3)];
+        await PassAsync(60, Quick);
+        await PassAsync(15, withOne);
+
+        foreach (var report in new[] { Quick, withOne, withOne })
+        {
+            await PassAsync(5, report);
+            Assert.StartsWith("warning reviews => db", await CheckAsync(), StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task LongPolls_RaiseNothing_BlameNoIdleQueue_AndHideNoLaterOutage()
+    {
+        await PassAsync(30, Quick);
+        await PassAsync(30, Incidents["an idle queue"]);
+        await PassAsync(120, [.. WithLongCalls(bucket: 18), .. Incidents["an idle queue"].Skip(2)]);
+        Assert.Equal("ok", await CheckAsync());
+        Assert.Matches("^ok .* may be long polls", await ExplainAsync("web", "api"));
+
+        for (var second = 5; second <= 20; second += 5)
+            await PassAsync(5, Hanging("web", "api"), Hanging("api", "reviews"), Waiting("db", second), Turns("queue", 5));
+
+        Assert.Matches("^warning reviews => db: [^>]*> db became slow 20s ago[^>]*$", await CheckAsync());
     }
 
     [Fact]
@@ -110,6 +139,12 @@ public sealed class SlowCallTests : GuardedServer
     {
         Latency = { LatencyBuckets.Bounds.TakeWhile(bound => bound < seconds).Select(_ => 0UL), 250 },
     };
+
+    /// <summary>Quick requests, and two in a slow bucket.</summary>
+    private static EdgeReport[] WithLongCalls(int bucket) =>
+    [
+        .. Above(0.004).Select(edge => new EdgeReport(edge) { Latency = { new ulong[bucket - edge.Latency.Count], 2 } }),
+    ];
 
     private static EdgeReport Hanging(string source, string destination) =>
         new(Reports.Sent(source, destination, 0)) { Outcomes = new() { Overdue = 4, Unanswered = 4 } };

@@ -37,7 +37,9 @@ public sealed class BlameTests : GuardedServer
     [InlineData(AllowsCron, "denied", "api", false)]
     [InlineData(Defaults, "denied", "api", false)]
     [InlineData(Defaults, "RL", "api", false)]
-    [InlineData(Defaults, "500", "api", true)]
+    [InlineData(Defaults, "UO", "api", true)]
+    [InlineData(Defaults, "500", "api", false)]
+    [InlineData(Router, "500", "api", true)]
     [InlineData(Limit, "RL", "api", true)]
     [InlineData(Limit, "500", "api", false)]
     [InlineData(Exports, "500", "api", false)]
@@ -52,6 +54,7 @@ public sealed class BlameTests : GuardedServer
         {
             "denied" => Calls(to: at, denied: 250),
             "RL" => new EdgeReport(Calls(to: at)) { ClientErrors = 250, Flags = { ["RL"] = 250 } },
+            "UO" => new EdgeReport(Calls(to: at, errors: 250)) { Flags = { ["UO"] = 250 } },
             _ => Calls(to: at, errors: 250),
         });
 
@@ -75,7 +78,7 @@ public sealed class BlameTests : GuardedServer
         await PassAsync(20, Calls());
         await WriteAsync(entry);
 
-        await PassAsync(10, Calls(errors: 250));
+        await PassAsync(10, new EdgeReport(Calls(errors: 250)) { Flags = { ["UF"] = 250 } });
 
         Assert.Equal(isNamed, (await BlamedAsync("web", path)).Any());
     }
