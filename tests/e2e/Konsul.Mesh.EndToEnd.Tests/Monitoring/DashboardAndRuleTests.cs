@@ -57,7 +57,10 @@ public sealed partial class DashboardAndRuleTests : IClassFixture<MonitoredMesh>
         var rules = await RulesAsync();
 
         Assert.All(rules.Where(IsAlert), alert => Assert.Equal(["fix", "summary"], alert["annotations"]!.AsObject().Select(a => a.Key)));
-        await AssertDataAsync(rules.Select(rule => (
+
+        // A version is rejected only after a whole trial.
+        var withSeries = rules.Where(rule => !((string)rule["query"]!).Contains("konsul_deployment_held", StringComparison.Ordinal));
+        await AssertDataAsync(withSeries.Select(rule => (
             IsAlert(rule) ? Threshold().Replace((string)rule["query"]!, "") : (string)rule["query"]!,
             Groups(ShownLabel(), (string?)rule["annotations"]?["summary"] ?? "").ToArray())));
         Assert.All(await RulesAsync(), rule => Assert.True(rule["lastError"] is null, rule.ToJsonString()));

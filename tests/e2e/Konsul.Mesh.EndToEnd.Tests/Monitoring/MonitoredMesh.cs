@@ -12,7 +12,8 @@ namespace Konsul.Mesh.EndToEnd.Tests.Monitoring;
 
 /// <summary>
 /// A mesh in which everything that the dashboards show keeps happening, scraped by Prometheus. An ingress gateway calls web, and web calls
-/// api, whose canary v2 always fails, and the TCP service db in a second datacenter. Its calls to slow, slow-rpc and absent fail.
+/// api, whose canary v2 always fails, and the TCP service db in a second datacenter. Its calls to slow, slow-rpc and absent fail, and so
+/// does one instance of sick.
 /// </summary>
 public sealed class MonitoredMesh : IAsyncLifetime
 {
@@ -21,6 +22,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
     private readonly (int Ingress, int Api, int Db, int Agent) _ports =
         (FreePorts.Next(), FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
     private readonly (int Slow, int SlowRpc, int Absent) _failing = (FreePorts.Next(), FreePorts.Next(), FreePorts.Next());
+    private readonly int _sick = FreePorts.Next();
     private readonly HttpClient _client = new();
     private readonly TcpClient _waiting = new();
     private readonly TemporaryFolder _issuer = new();
@@ -56,10 +58,12 @@ public sealed class MonitoredMesh : IAsyncLifetime
             await one.AddSidecarAsync(
                 "web", "web", web.Port, "--upstream", $"api:{_ports.Api}", "--upstream", $"db:{_ports.Db}:dc2",
                 "--upstream", $"slow:{_failing.Slow}", "--upstream", $"slow-rpc:{_failing.SlowRpc}",
-                "--upstream", $"absent:{_failing.Absent}"),
+                "--upstream", $"absent:{_failing.Absent}", "--upstream", $"sick:{_sick}"),
             await one.AddGatewayAsync("ingress", "edge", [.. redis, "--session-ttl", "10m"]),
         ];
 
+        await one.AddSidecarAsync("sick-1", "sick", one.Keep(await FakeApp.SayingAsync("ok")).Port);
+        await one.AddSidecarAsync("sick-2", "sick", one.Keep(await FakeApp.StartAsync(FailAsync)).Port);
         await one.AddSidecarAsync("slow", "slow", one.Keep(await FakeApp.StartAsync(HangAsync)).Port);
         await one.AddSidecarAsync("slow-rpc", "slow-rpc", one.Keep(await FakeApp.StartAsync(HangAsync, HttpProtocols.Http2)).Port);
 
@@ -159,6 +163,7 @@ public sealed class MonitoredMesh : IAsyncLifetime
         await server.PutAsync("/v1/agent/service/register", new { Name = "batch", Check = new { TTL = "1h" } });
         await server.SetIntentionAsync("batch", "web", _round++ % 2 == 0 ? "allow" : "deny");
         await StatusAsync(_ports.Api, "/");
+        await StatusAsync(_sick, "/");
         await StatusAsync(_ports.Agent, "/v1/health/service/web");
         await SendUnparsableAsync(_ports.Api);
         await Task.WhenAll(

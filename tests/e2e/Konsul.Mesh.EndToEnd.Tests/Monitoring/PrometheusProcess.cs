@@ -68,7 +68,7 @@ internal sealed partial class PrometheusProcess(ProgramProcess process, HttpClie
     public async Task<string?> FindProblemAsync(string query, IEnumerable<string> shown)
     {
         HashSet<string> known = [];
-        foreach (Match selector in Selector().Matches(Grouping().Replace(query, " ")))
+        foreach (Match selector in Selector().Matches(Grouping().Replace(StringArgument().Replace(query, ""), " ")))
         {
             if (Keywords.Contains(selector.Value))
                 continue;
@@ -108,6 +108,9 @@ internal sealed partial class PrometheusProcess(ProgramProcess process, HttpClie
 
     [GeneratedRegex(@"\b(?:by|on|without|ignoring|group_left|group_right) ?\(([^)]*)\)")]
     private static partial Regex Grouping();
+
+    [GeneratedRegex(@", ""[^""]*""")]
+    private static partial Regex StringArgument();
 
     /// <summary>A name that is not a function, with its matchers; or matchers alone.</summary>
     [GeneratedRegex(@"(?>\b[a-zA-Z_][\w:]*)(?!\s*\()(\{[^}]*\})?|\{[^}]*\}")]
