@@ -16,7 +16,8 @@ internal static class OriginalDestination
     /// <returns>Null for a connection that was meant for this proxy.</returns>
     public static IPEndPoint? Of(SocketStream accepted)
     {
-        var isIpv6 = accepted.LocalEndPoint is IPEndPoint { Address: { AddressFamily: AddressFamily.InterNetworkV6, IsIPv4MappedToIPv6: false } };
+        var isIpv6 = accepted.LocalEndPoint
+            is IPEndPoint { Address: { AddressFamily: AddressFamily.InterNetworkV6, IsIPv4MappedToIPv6: false } };
         Span<byte> address = stackalloc byte[28];
         if (!Platform.IsLinux || !accepted.TryGetOption(isIpv6 ? LevelIpv6 : LevelIp, Option, address))
         {

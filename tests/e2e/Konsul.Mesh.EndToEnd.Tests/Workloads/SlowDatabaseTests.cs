@@ -128,7 +128,8 @@ public sealed class SlowDatabaseTests(ITestOutputHelper output) : IAsyncDisposab
             var code = await client.WaitForExitAsync().WaitAsync(_ended.Token);
             http.Response.StatusCode = code == 0 ? StatusCodes.Status200OK : StatusCodes.Status500InternalServerError;
         }));
-        var page = _mesh.Keep(await FakeApp.StartAsync(_ => _http.GetStringAsync($"http://127.0.0.1:{toReviews}/", _ended.Token)));
+        var page = _mesh.Keep(await FakeApp.StartAsync(async http =>
+            await http.Response.WriteAsync(await _http.GetStringAsync($"http://127.0.0.1:{toReviews}/", _ended.Token))));
         await _mesh.AddSidecarAsync("db", "db", databasePort);
         await _mesh.AddSidecarAsync("reviews", "reviews", reviews.Port, ["--upstream", $"db:{_database}", .. optionsOfReviews]);
         await _mesh.AddSidecarAsync("productpage", "productpage", page.Port, "--upstream", $"reviews:{toReviews}");

@@ -156,7 +156,10 @@ public sealed class RouteRuleTests(AclServer acl) : IClassFixture<AclServer>, IA
             var (nobody, stranger, root) = (
                 await RequestAsync(null, method, route, wanted, null), await RequestAsync(other, method, route, wanted, null),
                 await RequestAsync(AclServer.Root, method, route, wanted, null));
-            if ((nobody.Status, stranger.Status, root.Status) != (HttpStatusCode.OK, HttpStatusCode.OK, HttpStatusCode.OK))
+
+            // An empty list would make Prometheus drop its targets.
+            var withoutAccess = route.Pattern == "/v1/mesh/targets" ? HttpStatusCode.Forbidden : HttpStatusCode.OK;
+            if ((nobody.Status, stranger.Status, root.Status) != (withoutAccess, withoutAccess, HttpStatusCode.OK))
                 _wrong.Add($"{name}: {nobody.Status}, {stranger.Status}, {root.Status}: {nobody.Text}");
             if (nobody.Text.Contains("marked", StringComparison.Ordinal) || stranger.Text.Contains("marked", StringComparison.Ordinal))
                 _wrong.Add($"{name} tells: {nobody.Text} or {stranger.Text}");
