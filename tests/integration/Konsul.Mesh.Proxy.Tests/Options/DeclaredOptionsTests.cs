@@ -13,6 +13,9 @@ public sealed class DeclaredOptionsTests
     {
         var environment = new ProcessEnvironment(line.Split(' '), new Dictionary<string, string>(), Stream.Null, Stream.Null);
 
-        Assert.Empty(OptionReads.Unread(ProxySchema.Create().Parse(environment).Values!, v => SidecarOptions.From(v)));
+        var unread = OptionReads.Unread(ProxySchema.Create().Parse(environment).Values!, v => SidecarOptions.From(v));
+
+        // The program reads this one, to decide whether a proxy runs at all.
+        Assert.Equal([ProxySchema.PrepareHostOption], unread);
     }
 }
