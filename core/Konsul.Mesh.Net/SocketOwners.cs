@@ -43,7 +43,7 @@ public static partial class SocketOwners
     public static uint? OfClient(IPEndPoint client, IPEndPoint dialed) =>
         Find(client, dialed) is { IsListening: false } socket ? socket.User : null;
 
-    /// <summary>The user who would get a connection to the address; null if nobody listens there.</summary>
+    /// <summary>The ID of the user who owns the listening socket for an address; null if there is no such socket.</summary>
     public static uint? OfListener(IPEndPoint address)
     {
         // Where it finds no connection, the kernel answers with the listener.
@@ -60,7 +60,7 @@ public static partial class SocketOwners
         if (length < HeaderBytes + InodeOffset + sizeof(uint) || MemoryMarshal.Read<ushort>(response[4..]) != ByFamily)
             return null;
 
-        // A socket that no process holds, as in TIME_WAIT, has no inode. The kernel then names root, whoever opened it.
+        // An inode of 0 marks a closed socket, as in TIME_WAIT. Its user ID then reads as 0 (root), whoever opened it.
         var message = response[HeaderBytes..];
         if (MemoryMarshal.Read<uint>(message[InodeOffset..]) == 0)
             return null;
