@@ -73,9 +73,9 @@ internal sealed class OutlierDetector(ClusterState cluster, ExcludedEndpoints ex
     /// <summary>Ejections above the limit end early once the endpoints that took over fail too, perhaps from the added load.</summary>
     private void EndEjections(long now)
     {
-        var ejected = excluded.Ejected.OrderBy(e => e.Health.NextProbe).ToList();
+        var ejected = excluded.Ejected.OrderBy(e => e.Health.EjectedUntil).ToList();
         var isCovered = ejected.Count == 0 || HasHealthyEndpoint(null, Rules.ConsecutiveFailures - 1, now);
-        foreach (var endpoint in ejected.Where(e => e.Health.NextProbe <= now || !(isCovered || IsWithinEjectionLimit(e))))
+        foreach (var endpoint in ejected.Where(e => e.Health.EjectedUntil <= now || !(isCovered || IsWithinEjectionLimit(e))))
         {
             endpoint.Health.OnEjectionEnded();
             excluded.Update(endpoint);

@@ -5,7 +5,7 @@ namespace Konsul.Mesh.Proxy.Core.LoadBalancing;
 
 /// <summary>
 /// What this proxy knows about the health of one endpoint. Others tell it what has happened, and it alone decides what follows: a
-/// <see cref="Rank"/>, the time of the next probe, and what to report. Thread-safe and lock-free. Times are timestamps.
+/// <see cref="Rank"/>, its pauses, and what to report. Thread-safe and lock-free. Times are timestamps.
 /// </summary>
 /// <remarks>
 /// The evidence is of three kinds, and each is withdrawn by its own kind of success:
@@ -72,10 +72,8 @@ internal sealed class EndpointHealth(PeakEwmaOptions options, long frequency, lo
     /// <summary>Whether the servers have lost contact with it, and the other endpoints can do without it.</summary>
     public bool IsSpare => _hearsay != Suspicion.None;
 
-    /// <summary>The earliest time at which a call or a probe should try it again; in the past if nothing speaks against one.</summary>
-    public long NextProbe => IsEjected ? Volatile.Read(ref _ejectedUntil)
-        : ConnectFailures > 0 ? Volatile.Read(ref _backedOffUntil)
-        : Responses.NextProbe;
+    /// <summary>When its last ejection ends.</summary>
+    public long EjectedUntil => Volatile.Read(ref _ejectedUntil);
 
     public bool IsBackedOff(long now) => ConnectFailures > 0 && now < Volatile.Read(ref _backedOffUntil);
 
